@@ -317,7 +317,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         ),
         tests("Released", "TestNodes", "pingd", "pingctl"),
         tests("Tidy"),
-        tests("Documentation", "pingd", "pingctl", data: ["page-shell.bash"]),
+        tests("Documentation", "pingd", "pingctl", data: ["page-shell.bash", "examples.bash"]),
         tests("Interop", "TestNodes", "HTTPVectors", "Inspection", data: ["Pages"]),
     ],
     "Support": [

@@ -3149,7 +3149,7 @@ paths:
       operationId: renewCertificate
       summary: Order a host's certificate now, with a new key
       description: >-
-        This gateway orders whatever pause there is, and all gateways then serve the result. After a
+        This gateway orders despite any back-off, and all gateways then serve the result. After a
         failure they keep trying. In `GET /certificates`, the order has succeeded when
         `orderedFingerprint` differs from `replaces`, and has failed when there is a `failedBy`.
       tags: [cluster]
@@ -3175,7 +3175,7 @@ paths:
                     description: The `orderedFingerprint` until now. Missing for a first certificate.
                   limits:
                     type: array
-                    description: What the order uses of the authority's limits, a sentence each.
+                    description: What the order uses of the CA's limits, a sentence each.
                     items: { type: string }
               example:
                 host: example.com
@@ -3351,7 +3351,7 @@ paths:
           the other headers and trailers that are removed.
         - Redirects and cookies in the response lead back through the proxy.
         - With `Upgrade`, the connection changes to another protocol, such as WebSocket.
-        - `Authorization` is removed if this gateway uses tokens.
+        - `Authorization` is removed if this node uses tokens.
 
         See `docs/api/proxy.md`.
       tags: [messages]
@@ -5991,10 +5991,10 @@ components:
           description: True if no known root vouches for it, and it is not the host's only file.
         trialIssuer:
           type: string
-          description: The issuer of the present authority's certificate, if a better one is served.
+          description: The issuer of the present CA's certificate, if a better one is served.
         orderedFingerprint:
           type: string
-          description: The fingerprint of the present authority's certificate, served or not.
+          description: The fingerprint of the present CA's certificate, served or not.
         nextOrderAt:
           type: string
           format: date-time
@@ -6008,7 +6008,7 @@ components:
           items: { type: string }
         error:
           type: string
-          description: Why no certificate could be got or renewed, in the authority's words if it has any.
+          description: Why no certificate could be got or renewed, in the CA's words if it has any.
         failedBy: { type: string, description: The gateway whose order has had that error. }
         failingSince: { type: string, format: date-time }
         testFailure:
@@ -6709,7 +6709,7 @@ components:
           minimum: 0
           description: >-
             Jobs and dead letters that only one reachable member is known to have. A member that has
-            restarted must confirm its copies again; while both keepers do, a job counts twice.
+            restarted must confirm its copies again; while both holders do, a job counts twice.
         bytes:
           type: integer
           format: int64

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // modules: Determinism LinkDiagnosis
-// properties: TrialProperties BrokenProperty
+// properties: LinkTestProperties BrokenProperty
 // longest: 1024
 
 @_cdecl("LLVMFuzzerTestOneInput")
 public func fuzz(_ start: UnsafeRawPointer, _ count: Int) -> CInt {
     do {
-        try TrialRequestProperties.check(UnsafeRawBufferPointer(start: start, count: count))
+        try LinkTestRequestProperties.check(UnsafeRawBufferPointer(start: start, count: count))
         return 0
     } catch {
         fatalError("\(error)")

@@ -5,7 +5,7 @@
 /// The caller asks for the kind of value that it expects, and gets an error for any other. Time and
 /// memory are proportional to the length of the text.
 ///
-/// The gateway reads the bodies of requests with it.
+/// The API server reads the bodies of requests with it.
 package struct JSONReader {
     package let bytes: [UInt8]
     let dialect: JSONDialect

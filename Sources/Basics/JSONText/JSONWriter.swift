@@ -4,7 +4,7 @@ import TextForms
 
 /// Writes a compact JSON text in the order of the calls, and adds the commas.
 ///
-/// The gateway writes its responses with it, and pingctl its requests.
+/// The API server writes its responses with it, and pingctl its requests.
 package struct JSONWriter {
     package private(set) var bytes: [UInt8] = []
     private var commaDue = false

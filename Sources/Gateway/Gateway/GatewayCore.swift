@@ -15,7 +15,7 @@ package import Messaging
 import Serf
 import TLS
 
-/// A gateway without its listeners: the routes, and the delegate of its source of members.
+/// An API server without its listeners: the routes, and the delegate of its source of members.
 ///
 /// This type has what any source allows: the members, their history and their events.
 /// `NodeFeatures` has the rest if the source is a node, and `ObserverRoutes` if it is an observer.

@@ -11,7 +11,7 @@ import Memberlist
 import Reactor
 import TLS
 
-/// One HTTP listener of a gateway.
+/// One HTTP listener of an API server.
 ///
 /// All are made and reloaded here, so that none can lack metrics, limits or a new certificate.
 struct GatewayListener: Sendable {
@@ -74,7 +74,7 @@ struct GatewayListener: Sendable {
         guard role == .visitors, let sites else {
             settings.identity = gateway.identity
             gateway.limits.apply(to: &settings)
-            if role == .sqs { SQSFront.adapt(&settings.limits) }
+            if role == .sqs { SQSFrontend.adapt(&settings.limits) }
             return settings
         }
         settings.identity = sites.settings.identity

@@ -7,7 +7,8 @@ package import GatewayTraffic
 package import Journal
 package import Memberlist
 
-/// The parts of a gateway that its program makes, because they come from settings or the journal.
+/// The parts of an API server that its program makes, because they come from settings or the
+/// journal.
 package struct GatewayParts: Sendable {
     package let feed: Feed
     package var history = MemberHistory()
@@ -33,7 +34,7 @@ package struct GatewayParts: Sendable {
     package init(feed: Feed) { self.feed = feed }
 }
 
-/// What the program provides for its gateway.
+/// What the program provides for its API server.
 package struct GatewayHooks: Sendable {
     /// Ends the program after `POST /leave`, whose response is on its way.
     package var whenLeft: @Sendable () -> Void = {}

@@ -4,7 +4,7 @@ import Determinism
 
 /// One run of the doctor: who tries whom, and what the results mean.
 ///
-/// The driver carries out `firstRound()`, adds the trials and the members' complaints, does the
+/// The driver carries out `firstRound()`, adds the link tests and the members' complaints, does the
 /// same for `secondRound()`, and reads `conclusion()`.
 package struct DoctorRun: Sendable {
     /// The targets of each tester.
@@ -14,12 +14,12 @@ package struct DoctorRun: Sendable {
     package struct Conclusion: Sendable {
         package let faults: [NetworkFault]
         /// The links that were tried, with the packets of both rounds.
-        package let trials: [Link: LinkTrial]
+        package let linkTests: [Link: LinkTest]
         /// The links that were tried or complained of.
         package let states: [Link: LinkState]
         /// Links that looked faulty, though too briefly to be sure.
         package let doubts: [Link]
-        /// Living members that the plan named as targets, but that are in no trial.
+        /// Living members that the plan named as targets, but that are in no link test.
         package let untried: [String]
     }
 
@@ -37,10 +37,10 @@ package struct DoctorRun: Sendable {
     private let testers: [String]
     private let dead: [String]
     private let probeTimeout: Duration
-    /// Whether a trial waits long enough for its silence to mean something.
+    /// Whether a link test waits long enough for its silence to mean something.
     private let waitsLongEnough: Bool
-    private var first: [Link: LinkTrial] = [:]
-    private var second: [Link: LinkTrial] = [:]
+    private var first: [Link: LinkTest] = [:]
+    private var second: [Link: LinkTest] = [:]
     private var complaints: [Link: LinkState] = [:]
     private var excused: Set<String> = []
 
@@ -50,7 +50,7 @@ package struct DoctorRun: Sendable {
     ///   - testers: those of them that may be able to try others.
     ///   - dead: the dead members, the latest death first.
     ///   - probeTimeout: the round trip above which a link is slow.
-    ///   - limit: how long a trial waits for answers.
+    ///   - limit: how long a link test waits for answers.
     ///   - seed: chooses the sample of a large cluster.
     package init(
         asker: String,
@@ -71,7 +71,7 @@ package struct DoctorRun: Sendable {
         self.living = self.testers + others.filter { !chosen.contains($0) }
         self.dead = Array(dead.prefix(Self.targetLimit))
         self.probeTimeout = probeTimeout
-        waitsLongEnough = limit >= min(probeTimeout * 2, TrialSize.longest)
+        waitsLongEnough = limit >= min(probeTimeout * 2, LinkTestSize.longest)
     }
 
     // MARK: Rounds
@@ -122,8 +122,8 @@ package struct DoctorRun: Sendable {
 
     // MARK: Results
 
-    package mutating func add(_ trial: LinkTrial, of link: Link, isSecond: Bool) {
-        if isSecond { second[link] = trial } else { first[link] = trial }
+    package mutating func add(_ linkTest: LinkTest, of link: Link, isSecond: Bool) {
+        if isSecond { second[link] = linkTest } else { first[link] = linkTest }
     }
 
     /// Adds what a member knows of another from its ordinary traffic.
@@ -134,21 +134,21 @@ package struct DoctorRun: Sendable {
 
     package func conclusion() -> Conclusion {
         let counts = { (link: Link) in !excused.contains(link.from) && !excused.contains(link.to) }
-        var trials: [Link: LinkTrial] = [:]
+        var linkTests: [Link: LinkTest] = [:]
         var states: [Link: LinkState] = [:]
         var doubts: [Link] = []
         for link in Set(first.keys).union(second.keys).sorted() where counts(link) {
-            let (trial, cause) = judge(link)
-            trials[link] = trial
+            let (linkTest, cause) = judge(link)
+            linkTests[link] = linkTest
             let wasCut = [first[link], second[link]].contains { $0?.connectsLate == true }
-            if cause == nil ? wasCut : isDoubtful(link, trial) {
+            if cause == nil ? wasCut : isDoubtful(link, linkTest) {
                 doubts.append(link)
             } else {
                 states[link] = state(cause, complaint: complaints[link])
             }
         }
         let tried = Set(states.keys.map(\.to))
-        let testers = Set(trials.keys.map(\.from))
+        let testers = Set(linkTests.keys.map(\.from))
         let heard = Set<String>(
             states.filter { $0.value.cause != .unreachable }.keys.map(\.to)
         )
@@ -158,17 +158,17 @@ package struct DoctorRun: Sendable {
             if cause.isLongTerm {
                 longTerm[link] = complaint
             } else if states[link] == nil {
-                // A trial by another member is newer, unless this member cannot try by itself.
+                // A link test by another member is newer, unless this member cannot try by itself.
                 let isOwnWord = !cause.isHearsay && !testers.contains(link.from)
-                // Trials that met only silence do not refute the packets that this member got.
+                // Link tests that met only silence do not refute the packets that this member got.
                 let knowsMore: Bool = cause.isMismatch && !heard.contains(link.to)
                 if isOwnWord || knowsMore || !tried.contains(link.to) { states[link] = complaint }
             }
         }
-        let reached = Set(trials.keys.flatMap { [$0.from, $0.to] })
+        let reached = Set(linkTests.keys.flatMap { [$0.from, $0.to] })
         return Conclusion(
             faults: Explanation(links: states, complaints: longTerm, asker: asker).faults,
-            trials: trials,
+            linkTests: linkTests,
             states: states,
             doubts: doubts,
             untried: Set(firstRound().values.joined()).intersection(living).subtracting(reached)
@@ -176,16 +176,16 @@ package struct DoctorRun: Sendable {
         )
     }
 
-    /// Judges the one or two trials of a link.
-    private func judge(_ link: Link) -> (trial: LinkTrial, cause: MemberCause?) {
+    /// Judges the one or two link tests of a link.
+    private func judge(_ link: Link) -> (linkTest: LinkTest, cause: MemberCause?) {
         guard let before = first[link], let after = second[link] else {
-            let only = first[link] ?? second[link] ?? LinkTrial()
+            let only = first[link] ?? second[link] ?? LinkTest()
             return (only, only.cause(probeTimeout: probeTimeout))
         }
         let sum = after.adding(before)
         let earlier = before.cause(probeTimeout: probeTimeout)
         switch (earlier, after.cause(probeTimeout: probeTimeout)) {
-        // What got through in one trial is not blocked.
+        // What got through in one link test is not blocked.
         case (.lossy, .tcpBlocked), (.lossy, .blackHole), (.tcpBlocked, .lossy):
             return (sum, .lossy)
         case (nil, .lossy), (.lossy, .lossy): return (sum, .lossy)
@@ -197,9 +197,9 @@ package struct DoctorRun: Sendable {
     }
 
     /// Whether a failure may be no more than a pause of a process, or a lack of time.
-    private func isDoubtful(_ link: Link, _ trial: LinkTrial) -> Bool {
-        if trial.connection == .refused { return false }
-        guard waitsLongEnough, !trial.isStalled else { return true }
+    private func isDoubtful(_ link: Link, _ linkTest: LinkTest) -> Bool {
+        if linkTest.connection == .refused { return false }
+        guard waitsLongEnough, !linkTest.isStalled else { return true }
         let causes = [first[link], second[link]].compactMap(\.self)
             .map { $0.cause(probeTimeout: probeTimeout) }
         return causes.contains(.slow) && causes.contains(nil)

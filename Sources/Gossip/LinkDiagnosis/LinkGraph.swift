@@ -65,7 +65,7 @@ struct LinkGraph: Sendable {
     ///
     /// A search puts members with a working link on the same side, and others on different sides.
     /// Then each member changes sides while most of its links disagree, so that a lossy link that
-    /// passed its trial by luck does not join the groups.
+    /// passed its link test by luck does not join the groups.
     func partition(apartFrom asker: String) -> Set<String>? {
         guard let start = mostFailing(atLeast: 2) else { return nil }
         var sides: [String: Bool] = [start: true]

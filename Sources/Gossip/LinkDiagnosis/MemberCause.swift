@@ -52,10 +52,10 @@ package enum MemberCause: String, CaseIterable, Sendable {
         [.selfImpaired, .reportedByOthers, .notReturned, .unexplained].contains(self)
     }
 
-    /// Whether the member's own packets show the cause, which a trial cannot see.
+    /// Whether the member's own packets show the cause, which a link test cannot see.
     package var isMismatch: Bool { [.otherKey, .otherLabel, .wrongAddress].contains(self) }
 
-    /// Whether the cause shows only over time, so that a good trial does not refute it.
+    /// Whether the cause shows only over time, so that a good link test does not refute it.
     package var isLongTerm: Bool {
         [.flapping, .crashLoop, .stuck, .nameClaimed, .notJoined].contains(self)
     }

@@ -227,7 +227,7 @@ extension MergeRefusal: CustomStringConvertible {
         _ max: UInt8
     ) -> String {
         let all =
-            min > max ? "no version suits all of the living" : "all understand \(min) to \(max)"
+            min > max ? "no version suits all live members" : "all understand \(min) to \(max)"
         return "\(member.text) speaks \(kind) \(spoken); \(all)"
     }
 }

@@ -4,7 +4,7 @@
 /// apart.
 ///
 /// A name is visible ASCII, so `==` compares its bytes, and no log or terminal needs to escape it.
-/// The gateway, the library and the decoder of lanes check names with it.
+/// The API server, the library and the decoder of lanes check names with it.
 package enum TopicName {
     /// Bytes of the longest name.
     package static let byteLimit: Int = 255

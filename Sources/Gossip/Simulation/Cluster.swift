@@ -258,7 +258,7 @@ package struct ClusterSettings: Sendable {
     package var speaksSerf = false
     /// Nodes that do not protect names, like those of memberlist.
     package var unprotected: Set<Int> = []
-    /// Whether nodes keep a record of each link, as a gateway does.
+    /// Whether nodes keep a record of each link, as pingd does.
     package var measuresLinks = false
     /// What the nodes' work costs; `nil`: it takes no time.
     package var processor: SharedProcessor?

@@ -163,7 +163,7 @@ final class SharedUpstream: Sendable {
 final class UpstreamPools: LoopGuest {
     var pools: [ObjectIdentifier: UpstreamPool] = [:]
     /// The requests that `UpstreamRequest` controls from other threads, by their number.
-    var remoteRequests: [UInt64: ActiveRequest] = [:]
+    var remoteRequests: [UInt64: UpstreamExchange] = [:]
     /// The buffer for reads, except of content alone.
     let buffer: UnsafeMutableRawBufferPointer = .allocate(byteCount: 128 * 1024, alignment: 16)
 

@@ -37,7 +37,7 @@ package final class UpstreamClient: Sendable {
         on loop: EventLoop,
         for listener: any UpstreamListener
     )
-        throws(UpstreamError) -> ActiveRequest
+        throws(UpstreamError) -> UpstreamExchange
     {
         guard let pool = shared.pool(on: loop) else { throw .stopped }
         return pool.start(request, for: .proxy, listener)
@@ -74,11 +74,11 @@ package final class UpstreamClient: Sendable {
     /// Connects to a server of any protocol; the request's `write` and `finish` go to the socket.
     ///
     /// With `isHidden`, only the server's system takes part, and `connected` is the only event.
-    package func knock(isHidden: Bool, _ listener: @escaping @Sendable (KnockEvent) -> Void)
+    package func tcpCheck(isHidden: Bool, _ listener: @escaping @Sendable (TCPCheckEvent) -> Void)
         -> UpstreamRequest
     {
         let request = ClientRequest(.get, "/", fields: [:])
-        return start(request, for: isHidden ? .hiddenKnock : .knock) { events in
+        return start(request, for: isHidden ? .hiddenTCPCheck : .tcpCheck) { events in
             for event in events {
                 switch event {
                 case .taken: listener(.connected)
@@ -173,9 +173,9 @@ enum RequestPurpose: Sendable {
     /// The request is complete once its connection is made, and is never sent.
     case connectionCheck
     /// Bytes pass without HTTP; the request is complete when the server closes the connection.
-    case knock
+    case tcpCheck
     /// The connection is reset before the server can accept it.
-    case hiddenKnock
+    case hiddenTCPCheck
 }
 
 /// The result of checking an upstream.
@@ -269,7 +269,7 @@ package struct UpstreamRequest: Sendable {
         remote.post { UpstreamPools.of($0).remoteRequests.removeValue(forKey: id)?.cancel() }
     }
 
-    private func perform(_ action: @escaping @Sendable (ActiveRequest) -> Void) {
+    private func perform(_ action: @escaping @Sendable (UpstreamExchange) -> Void) {
         remote.post { UpstreamPools.of($0).remoteRequests[id].map(action) }
     }
 }

@@ -14,7 +14,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     /// The pool, which keeps the connection until it is closed.
     private let upstream: UpstreamPool
     private var machine: ClientConnection
-    private(set) var exchange: ActiveRequest?
+    private(set) var exchange: UpstreamExchange?
     /// Whether the connection, or its TLS handshake, is being made.
     private var isConnecting = true
     private var tls: TLSStream?
@@ -28,7 +28,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     private var isEndOfTurnScheduled = false
     private var hasShutDown = false
     private var isClosed = false
-    private var answer = KnockAnswer()
+    private var answer = TCPCheckReply()
     private var window: NarrowWindow?
 
     /// From this size on, content is read into the array that the listener gets.
@@ -39,7 +39,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     /// Takes a socket that is connecting for `exchange`.
     init(
         _ socket: consuming StreamSocket,
-        for exchange: ActiveRequest,
+        for exchange: UpstreamExchange,
         upstream: UpstreamPool
     ) throws(Errno) {
         self.socket = socket
@@ -59,10 +59,10 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     // MARK: The request
 
     /// Sends `exchange`; the connection must be idle.
-    func begin(_ exchange: ActiveRequest) {
+    func begin(_ exchange: UpstreamExchange) {
         switch exchange.purpose {
-        case .connectionCheck, .hiddenKnock: return completeCheck(exchange)
-        case .knock: return knock(exchange)
+        case .connectionCheck, .hiddenTCPCheck: return completeCheck(exchange)
+        case .tcpCheck: return tcpCheck(exchange)
         case .proxy, .check: break
         }
         self.exchange = exchange
@@ -76,7 +76,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     }
 
     /// Waits without a deadline; the request's owner cancels it.
-    private func knock(_ exchange: ActiveRequest) {
+    private func tcpCheck(_ exchange: UpstreamExchange) {
         if let timer = timer.take() { upstream.loop.cancel(timer.id) }
         exchange.isSent = true
         // A server that hangs would find the connection later, and count a broken handshake.
@@ -86,14 +86,14 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         exchange.flush()
     }
 
-    private func completeCheck(_ exchange: ActiveRequest) {
+    private func completeCheck(_ exchange: UpstreamExchange) {
         close()
         upstream.complete(exchange, HeaderFields())
     }
 
     func write(_ content: [UInt8]) {
-        // The few bytes of a knock always fit, and a failure shows in the next read.
-        if exchange?.purpose == .knock {
+        // The few bytes of a TCP check always fit, and a failure shows in the next read.
+        if exchange?.purpose == .tcpCheck {
             _ = content.withUnsafeBytes { try? socket.write($0) }
             return
         }
@@ -102,7 +102,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     }
 
     func endRequest(_ trailers: HeaderFields) {
-        if exchange?.purpose == .knock { return shutDown() }
+        if exchange?.purpose == .tcpCheck { return shutDown() }
         machine.endRequest(trailers: trailers, at: now)
         scheduleEndOfTurn()
     }
@@ -156,7 +156,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
             begin(exchange)
             return
         }
-        if let exchange, exchange.purpose == .knock {
+        if let exchange, exchange.purpose == .tcpCheck {
             let isOver: Bool = answer.read(
                 socket,
                 for: exchange,

@@ -19,7 +19,7 @@ final class UpstreamPool {
     private var idle: [UpstreamConnection] = []
     /// Idle connections that wait for the next step of a login, by its owner.
     private var logins: [String: UpstreamConnection] = [:]
-    private var waiting: Deque<ActiveRequest> = [] {
+    private var waiting: Deque<UpstreamExchange> = [] {
         didSet {
             let growth: Int = waiting.count - exchange(&countedWaiting, with: waiting.count)
             shared.count { $0.waiting += growth }
@@ -48,28 +48,28 @@ final class UpstreamPool {
         for purpose: RequestPurpose,
         _ listener: any UpstreamListener
     )
-        -> ActiveRequest
+        -> UpstreamExchange
     {
         var request = request
         if !request.fields.contains(.host) {
             request.fields.append(.host, shared.settings.address.authority)
         }
         let isValid: Bool = request.isValid
-        let exchange = ActiveRequest(request, for: purpose, upstream: self, listener: listener)
+        let exchange = UpstreamExchange(request, for: purpose, upstream: self, listener: listener)
         shared.requests.add(1, ordering: .relaxed)
         if isValid { place(exchange) } else { fail(exchange, .invalidRequest) }
         return exchange
     }
 
     /// Ends `exchange` with a complete response; its connection is closed or free by now.
-    func complete(_ exchange: ActiveRequest, _ trailers: HeaderFields) {
+    func complete(_ exchange: UpstreamExchange, _ trailers: HeaderFields) {
         exchange.end()
         shared.completed.add(1, ordering: .relaxed)
         exchange.report(last: .end(trailers: trailers))
     }
 
     /// The listener hears of it at the end of the turn, because it may be the caller.
-    func fail(_ exchange: ActiveRequest, _ error: UpstreamError) {
+    func fail(_ exchange: UpstreamExchange, _ error: UpstreamError) {
         guard !exchange.isOver else { return }
         // The upstream may have carried out the first attempt, whatever keeps the second from it.
         let reported: UpstreamError = exchange.isRetried && !exchange.isSent ? .closed : error
@@ -82,7 +82,7 @@ final class UpstreamPool {
     }
 
     /// Forgets `exchange`, and closes the connection that carries it.
-    func remove(_ exchange: ActiveRequest) {
+    func remove(_ exchange: UpstreamExchange) {
         guard !exchange.isOver else { return }
         let connection: UpstreamConnection? = exchange.connection
         exchange.end()
@@ -94,7 +94,7 @@ final class UpstreamPool {
 
     /// Sends `exchange` again over a new connection, because the upstream may have closed the idle
     /// ones too.
-    func retry(_ exchange: ActiveRequest) {
+    func retry(_ exchange: UpstreamExchange) {
         exchange.isRetried = true
         exchange.isSent = false
         exchange.connection = nil
@@ -104,7 +104,7 @@ final class UpstreamPool {
 
     // MARK: Connections
 
-    private func place(_ exchange: ActiveRequest) {
+    private func place(_ exchange: UpstreamExchange) {
         if let connection = takeLogin(for: exchange.request) {
             connection.begin(exchange)
         } else if exchange.purpose == .proxy, let connection = idle.popLast() {
@@ -123,7 +123,7 @@ final class UpstreamPool {
     }
 
     /// Connects to the next address, or fails the request; returns `false` if it has to wait.
-    private func connect(_ exchange: ActiveRequest, after last: UpstreamError? = nil) -> Bool {
+    private func connect(_ exchange: UpstreamExchange, after last: UpstreamError? = nil) -> Bool {
         let addresses = shared.addresses
         let isCheck = exchange.purpose != .proxy
         guard !addresses.isEmpty else {
@@ -156,11 +156,11 @@ final class UpstreamPool {
         return true
     }
 
-    private func open(_ address: SocketAddress, for exchange: ActiveRequest) throws(Errno) {
+    private func open(_ address: SocketAddress, for exchange: UpstreamExchange) throws(Errno) {
         shared.count { $0.connects += 1 }
         let socket = try StreamSocket.connecting(
             to: address,
-            isHidden: exchange.purpose == .hiddenKnock,
+            isHidden: exchange.purpose == .hiddenTCPCheck,
             isNarrow: exchange.purpose == .proxy
         )
         let connection = try UpstreamConnection(socket, for: exchange, upstream: self)
@@ -180,8 +180,11 @@ final class UpstreamPool {
         }
     }
 
-    func notConnected(_ exchange: ActiveRequest, to address: SocketAddress, _ error: UpstreamError)
-    {
+    func notConnected(
+        _ exchange: UpstreamExchange,
+        to address: SocketAddress,
+        _ error: UpstreamError
+    ) {
         shared.count { $0.connectFailures += 1 }
         exchange.connection = nil
         exchange.tried.append(address)
@@ -220,14 +223,14 @@ final class UpstreamPool {
 
     // MARK: Requests that wait for a connection
 
-    private func wait(_ exchange: ActiveRequest) {
+    private func wait(_ exchange: UpstreamExchange) {
         guard waiting.count < shared.settings.waiting else { return fail(exchange, .overloaded) }
         waiting.append(exchange)
         setWaitingTimer()
     }
 
     /// Lets a request that has had its turn wait before all others.
-    private func waitAhead(_ exchange: ActiveRequest) {
+    private func waitAhead(_ exchange: UpstreamExchange) {
         waiting.prepend(exchange)
         setWaitingTimer()
     }
@@ -235,7 +238,7 @@ final class UpstreamPool {
     /// Connects for the oldest waiting requests, as far as the limit allows.
     func serve() {
         while !waiting.isEmpty {
-            let next: ActiveRequest = waiting.removeFirst()
+            let next: UpstreamExchange = waiting.removeFirst()
             guard connect(next) else { return waitAhead(next) }
         }
         shared.stopWaiting(loop.remote)

@@ -3,7 +3,7 @@
 import COpenSSL
 import Glibc
 
-/// An authority that makes certificates for the nodes and clients of a cluster.
+/// A CA that makes certificates for the nodes and clients of a cluster.
 ///
 /// `pingctl tls init` makes one and uses it.
 package struct CertificateAuthority: Sendable {
@@ -14,18 +14,18 @@ package struct CertificateAuthority: Sendable {
 
     private static let keyBegins = Array("-----BEGIN PRIVATE KEY-----".utf8)
 
-    /// The authority's certificate and its key, in PEM.
+    /// The CA's certificate and its key, in PEM.
     package let secret: [UInt8]
 
-    /// Uses an authority that was made before.
+    /// Uses a CA that was made before.
     package init(_ secret: [UInt8]) { self.secret = secret }
 
-    /// Makes an authority.
+    /// Makes a CA.
     package init(name: String, days: Int) throws(Failure) {
         secret = try Self.issue(name, nil, days, issuer: nil)
     }
 
-    /// The authority's certificate alone, for everyone who is to trust it.
+    /// The CA's certificate alone, for everyone who is to trust it.
     package var certificate: [UInt8] {
         Array(secret[..<(secret.firstRange(of: Self.keyBegins)?.lowerBound ?? secret.endIndex)])
     }

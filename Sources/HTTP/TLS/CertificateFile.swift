@@ -53,7 +53,7 @@ package enum CertificateError: Error, Equatable, Sendable {
     case otherKey(String, certificates: String)
     case expired(String, since: Int64)
     case notYetValid(String, until: Int64)
-    /// The file of trusted authorities has no certificate.
+    /// The file of trusted CAs has no certificate.
     case noAuthority(String)
     case binary(String, isKey: Bool)
     case pkcs12(String)
@@ -82,7 +82,7 @@ extension CertificateError: CustomStringConvertible {
         case .notYetValid(let file, let time):
             "the certificate in \(file) is not valid before \(Self.day(time)); check the clock"
         case .noAuthority(let file):
-            "\(file) has no certificate of an authority; without one no client could be let in"
+            "\(file) has no certificate of a CA; without one no client could be let in"
         case .binary(let file, let isKey):
             "\(file) is in DER; convert it to PEM with: openssl \(isKey ? "pkey" : "x509") "
                 + "-inform der -in \(file) -out NEW"

@@ -11,7 +11,7 @@ package final class ClientCertificate: Sendable {
 
     /// The common names, in the order of the subject.
     package let names: [String]
-    /// The trusted authority at which the client's chain of certificates ends.
+    /// The trusted CA at which the client's chain of certificates ends.
     let authority: Fingerprint
     /// When the first certificate of that chain expires, in seconds since 1970.
     let expiry: Int64

@@ -105,7 +105,7 @@ package final class HostCertificates: Sendable {
 extension CertificateFile {
     /// What a file holds, as far as that can be told without a key.
     package enum Contents: Equatable, Sendable {
-        /// The DNS names of the certificates; an authority's have none.
+        /// The DNS names of the certificates; a CA's have none.
         case certificates(hosts: [String])
         /// A certificate that cannot be read.
         case damaged

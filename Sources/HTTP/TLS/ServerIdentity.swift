@@ -20,7 +20,7 @@ package final class ServerIdentity: Sendable {
     package let hosts: [String]
     /// The file of the certificate; empty if there is one for each host.
     package let path: String
-    /// The authorities of clients.
+    /// The CAs of clients.
     private let authorities: Set<Fingerprint>
     let context: copenssl_context
     /// `nil` if all clients are shown the same certificate.
@@ -134,11 +134,11 @@ package struct Validity: Sendable {
 
 /// The files that make a server speak TLS.
 package struct ServerFiles: Equatable, Sendable {
-    /// The server's certificate, and those between it and its authority, in any order.
+    /// The server's certificate, and those between it and its CA, in any order.
     package var certificate: CertificateFile
     /// The private key; `nil` if it is in the file of the certificate.
     package var key: CertificateFile?
-    /// The authorities of clients; with them every client must show a certificate.
+    /// The CAs of clients; with them every client must show a certificate.
     package var clientAuthorities: CertificateFile?
 
     package init(
@@ -152,13 +152,13 @@ package struct ServerFiles: Equatable, Sendable {
     }
 }
 
-/// The authorities that a client trusts to vouch for servers.
+/// The CAs that a client trusts to vouch for servers.
 ///
 /// The proxy uses it for an application that speaks TLS, and `Inspection` for such members.
 package final class ServerTrust: Equatable, Sendable {
     private let context: copenssl_context
 
-    /// Trusts the authorities in the file; without a file those of the system.
+    /// Trusts the CAs in the file; without a file those of the system.
     package init(_ authorities: CertificateFile?) throws(CertificateError) {
         if let words = copenssl_tls_problem() { throw .noLibrary(String(cString: words)) }
         try authorities?.requirePEM(isKey: false)
@@ -193,7 +193,7 @@ package final class ServerTrust: Equatable, Sendable {
     /// Whether both are one object: each has read its files for itself.
     package static func == (one: ServerTrust, other: ServerTrust) -> Bool { one === other }
 
-    /// Whether these authorities have signed a server's certificate, whatever its dates.
+    /// Whether these CAs have signed a server's certificate, whatever its dates.
     package func vouches(for server: ServerIdentity) -> Bool {
         copenssl_vouches(context, server.context) == 1
     }

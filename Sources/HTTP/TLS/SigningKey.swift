@@ -3,7 +3,7 @@
 import COpenSSL
 import Glibc
 
-/// A private key on the curve P-256, for an account at an authority or for a certificate.
+/// A private key on the curve P-256, for an account at a CA or for a certificate.
 package struct SigningKey: Sendable {
     /// The key in PEM.
     package let text: String
@@ -61,12 +61,12 @@ extension ServerIdentity {
     /// The SHA-256.
     package var fingerprint: [UInt8] { part(COPENSSL_FINGERPRINT) }
     package var serial: [UInt8] { part(COPENSSL_SERIAL) }
-    /// Empty if the certificate does not name the key of its authority.
+    /// Empty if the certificate does not name the key of its CA.
     package var authorityKeyID: [UInt8] { part(COPENSSL_AUTHORITY_KEY_ID) }
     /// The same for two certificates of which a client is shown only one.
     package var keyKind: Int32 { copenssl_key_kind(context) }
 
-    /// The organization and the name of the authority, as foreign text.
+    /// The organization and the name of the CA, as foreign text.
     package var issuer: String {
         [COPENSSL_ISSUER_ORGANIZATION, COPENSSL_ISSUER_NAME].map(part).filter { !$0.isEmpty }
             .map { String(decoding: $0.prefix(64), as: UTF8.self) }.joined(separator: " ")

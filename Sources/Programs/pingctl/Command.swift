@@ -4,20 +4,20 @@ import ArgumentParser
 import GatewayAPI
 
 /// A subcommand that answers with an exit code.
-protocol GatewayCommand: ParsableCommand {
+protocol ClientCommand: ParsableCommand {
     /// How its answers are shown.
     var format: OutputFormat { get }
     var layout: TableLayout { get }
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus
 }
 
-extension GatewayCommand {
+extension ClientCommand {
     var format: OutputFormat { .table }
     var layout: TableLayout { TableLayout() }
 }
 
 /// A subcommand that shows the answers of nodes.
-protocol TableCommand: GatewayCommand {
+protocol TableCommand: ClientCommand {
     var output: OutputOptions { get }
     var connection: ConnectionOptions { get }
 }
@@ -31,7 +31,7 @@ extension TableCommand {
 protocol NodeCommand: TableCommand {
     /// Whether a node hands the command's requests on to another member (`--node`).
     static var acceptsNodeOption: Bool { get }
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus
 }
 
 extension NodeCommand {
@@ -178,7 +178,7 @@ struct FollowOptions: ParsableArguments {
     var reconnect: Duration?
 
     /// Tells of breaks on standard error; `node` is named where there are several.
-    func reconnection(_ console: Console, of node: GatewayURL? = nil) -> Reconnection {
+    func reconnection(_ console: Console, of node: NodeURL? = nil) -> Reconnection {
         Reconnection(limit: reconnect ?? .seconds(60), of: node, complain: console.complain)
     }
 }

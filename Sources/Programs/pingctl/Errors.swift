@@ -34,9 +34,9 @@ enum PingctlError: Error, Equatable {
     /// A member that does not say where its own API is.
     case noAPI(member: String)
     /// Another node answers where a member's API should be.
-    case strangerAnswers(member: String, GatewayURL)
+    case strangerAnswers(member: String, NodeURL)
     /// A member's own API wants a token, which only nodes named by the user are sent.
-    case wantsToken(member: String, GatewayURL)
+    case wantsToken(member: String, NodeURL)
     /// A command that does not exist or may not be run.
     case unrunnableCommand(String)
     /// The command of `pingctl run` could not listen at this address.
@@ -46,13 +46,13 @@ enum PingctlError: Error, Equatable {
     /// `--node` for a command whose requests no node hands on.
     case nodeOptionRefused
     /// The node has no such path yet.
-    case outdated(GatewayURL)
+    case outdated(NodeURL)
     /// The member that `--node` names has no such path yet.
     case outdatedMember(String)
     /// The node is older than job queues; its name and version, if it tells them.
-    case noQueues(GatewayURL, name: String?, version: String?)
+    case noQueues(NodeURL, name: String?, version: String?)
     /// The node can neither show nor steer single jobs, and has no settings of queues.
-    case noSteering(GatewayURL, name: String?, version: String?)
+    case noSteering(NodeURL, name: String?, version: String?)
     /// An earlier run has sent something else from this line on, under the same idempotency key.
     case otherLines(from: Int)
     /// The file is not one in which `pingctl events` remembers its place.
@@ -71,9 +71,9 @@ enum PingctlError: Error, Equatable {
     case unusableCredentials(String)
     /// This machine has no thread or descriptor left.
     case exhausted(errno: Int32)
-    case transfer(TransferError, GatewayURL)
+    case transfer(TransferError, NodeURL)
     /// An answer that pingd does not give.
-    case foreignAnswer(status: Int, GatewayURL)
+    case foreignAnswer(status: Int, NodeURL)
     /// The server's refusal, in its own words.
     case problem(ProblemBody)
 }

@@ -189,12 +189,12 @@ extension PingctlError {
     }
 
     /// The sentence, with the node's URL in it, where there are several nodes.
-    func sentence(at server: GatewayURL) -> String {
+    func sentence(at server: NodeURL) -> String {
         if case .problem = self { "\(server): \(sentence)" } else { sentence }
     }
 
     /// What went wrong, without what to do; `server` is named where there are several nodes.
-    func problem(at server: GatewayURL?) -> String {
+    func problem(at server: NodeURL?) -> String {
         if case .problem(let problem) = self {
             let detail = problem.detail.dropLast(problem.detail.hasSuffix(".") ? 1 : 0)
             return (server.map { "\($0): " } ?? "") + detail
@@ -204,7 +204,7 @@ extension PingctlError {
 }
 
 extension TransferError {
-    fileprivate func problem(at server: GatewayURL) -> String {
+    fileprivate func problem(at server: NodeURL) -> String {
         switch self {
         case .unknownHost: "cannot reach \(server): no such host"
         case .connectionFailed(let errno):

@@ -24,10 +24,14 @@ enum Program {
     }
 
     private static func run(_ arguments: [String], _ session: CommandContext) -> ExitStatus {
+        guard !arguments.isEmpty, arguments != ["-h"] else {
+            session.console.write(HelpScreen.short + "\n")
+            return .done
+        }
         let arguments = ArgumentOrder.commandFirst(arguments)
         do {
             var command = try PingctlCommand.read(arguments)
-            guard let command = command as? any GatewayCommand else {
+            guard let command = command as? any ClientCommand else {
                 try command.run()
                 return .done
             }
@@ -74,15 +78,17 @@ enum Program {
 struct PingctlCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pingctl",
-        abstract: "Shows the cluster of a pingd node, and sends messages through the node.",
+        abstract: "Shows and steers a pingd cluster: members, sites, jobs and messages.",
         discussion: """
+            pingctl -h shows only the commands of daily work.
+
             EXAMPLES
               pingctl status
               pingctl members
-              pingctl members node2
+              pingctl members web2
               pingctl history --since 1h
               pingctl events --types member-join,member-dead
-              pingctl send --to node2 --key ping --value 0
+              pingctl send --to web2 --key ping --value 0
               pingctl inspect 10.0.0.5:7946
               pingctl --version
               PINGCTL_URL=unix:/run/pingd.sock pingctl self -o json
@@ -92,23 +98,39 @@ struct PingctlCommand: ParsableCommand {
         version: ProgramVersion.text,
         groupedSubcommands: [
             CommandGroup(
-                name: "Cluster",
+                name: "Health",
                 subcommands: [
-                    StatusCommand.self, MembersCommand.self, HistoryCommand.self,
-                    DoctorCommand.self, EventsCommand.self, WaitCommand.self, JoinCommand.self,
-                    LeaveCommand.self, ForgetCommand.self, ReachabilityCommand.self,
-                    RoundTripCommand.self, PingCommand.self, OwnerCommand.self,
-                    InspectCommand.self, ServicesCommand.self, RunInstanceCommand.self,
-                    CertificatesCommand.self,
+                    StatusCommand.self, DoctorCommand.self, HistoryCommand.self, WaitCommand.self,
+                    InspectCommand.self,
                 ]
             ),
             CommandGroup(
-                name: "Messages",
+                name: "Members",
                 subcommands: [
-                    SendCommand.self, ReceiptCommand.self, BroadcastCommand.self, EventCommand.self,
-                    MessagesCommand.self, ConsumeCommand.self, ConsumersCommand.self,
-                    QueuesCommand.self, OutboxCommand.self,
-                    RPCCommand.self, QueryCommand.self, ProxyCommand.self, BenchCommand.self,
+                    MembersCommand.self, JoinCommand.self, LeaveCommand.self, ForgetCommand.self,
+                    OwnerCommand.self, ReachabilityCommand.self, RoundTripCommand.self,
+                    PingCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Sites and services",
+                subcommands: [
+                    ServicesCommand.self, RunInstanceCommand.self, CertificatesCommand.self,
+                    ProxyCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Jobs and messages",
+                subcommands: [
+                    SendCommand.self, ConsumeCommand.self, QueuesCommand.self, MessagesCommand.self,
+                    ReceiptCommand.self, OutboxCommand.self, ConsumersCommand.self,
+                    BroadcastCommand.self, BenchCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Events and calls",
+                subcommands: [
+                    EventsCommand.self, EventCommand.self, QueryCommand.self, RPCCommand.self,
                 ]
             ),
             CommandGroup(
@@ -118,10 +140,7 @@ struct PingctlCommand: ParsableCommand {
                     KeysCommand.self, BackupCommand.self,
                 ]
             ),
-            CommandGroup(
-                name: "Settings",
-                subcommands: [ContextCommand.self, TLSCommand.self]
-            ),
+            CommandGroup(name: "Settings", subcommands: [ContextCommand.self, TLSCommand.self]),
         ]
     )
 }

@@ -70,8 +70,8 @@ struct PingdCommand: ParsableCommand {
             Under systemd, pingd supports Type=notify, the watchdog and socket activation.
 
             EXAMPLES
-              pingd --name node1
-              pingd --name node2 --bind :7947 --http :8947 --join localhost:7946 --ping 3s
+              pingd --name web1
+              pingd --name web2 --bind :7947 --http :8947 --join localhost:7946 --ping 3s
               pingd --observe loki-memberlist:7946 --observe-kind loki
               pingd --config /etc/pingd/pingd.yaml --meta zone=1a
 

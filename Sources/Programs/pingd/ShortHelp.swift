@@ -6,8 +6,8 @@ enum ShortHelp {
         Runs a member of a gossip cluster, with an HTTP API.
 
         USAGE: pingd [<options>]
-          pingd --name one
-          pingd --name two --bind :7947 --http :8947 --join localhost:7946 --ping 1s
+          pingd --name web1 --data-dir web1
+          pingd --name web2 --bind :7947 --http :8947 --join localhost:7946 --ping 1s
 
           --name <name>                Unique in the cluster (default: the host's name)
           --bind <addr:port>           Gossip, UDP and TCP (default: 0.0.0.0:7946)
@@ -16,7 +16,7 @@ enum ShortHelp {
           --ping <interval>            Play ping/pong with the other members, like 1s
           --meta <key=value>           A tag that all members see; repeatable
           --keyring <file>             Encrypt the gossip with the key in this file
-          --data-dir <path>            Keep messages and members across restarts
+          --data-dir <path>            Keep jobs, messages and certificates on disk
           --service <name=address>     An application here: api=http://127.0.0.1:3000
           --public-listen <addr:port>  Serve web sites to everybody, like :80
           --publish <host=service>     One of those sites: example.com=api

@@ -59,10 +59,10 @@ package final class DatagramSocket {
         // Linux's SO_MEMINFO and SK_MEMINFO_DROPS, which Glibc does not have.
         let option = Int32(55)
         let drops = 8
-        var figures = [UInt32](repeating: 0, count: drops + 1)
-        var length = socklen_t(figures.count * MemoryLayout<UInt32>.size)
-        let result = getsockopt(number, SOL_SOCKET, option, &figures, &length)
-        return result == 0 ? figures[drops] : 0
+        var statistics = [UInt32](repeating: 0, count: drops + 1)
+        var length = socklen_t(statistics.count * MemoryLayout<UInt32>.size)
+        let result = getsockopt(number, SOL_SOCKET, option, &statistics, &length)
+        return result == 0 ? statistics[drops] : 0
     }
 
     /// Receives one batch, and calls `body` with each datagram and its source.

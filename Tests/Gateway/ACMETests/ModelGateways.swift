@@ -31,7 +31,7 @@ final class ModelGateways {
     static let start: Int64 = 1_800_000_000
 
     let gateways: [Gateway]
-    var authorities: [String: ModelAuthority]
+    var authorities: [String: ModelCA]
     var directory: String = "ca"
     var hosts: Set<String>
     /// The hosts whose DNS leads nowhere.
@@ -44,22 +44,22 @@ final class ModelGateways {
     init(
         _ count: Int,
         hosts: Set<String>,
-        _ manner: ModelAuthority.Manner = .init(),
+        _ manner: ModelCA.Manner = .init(),
         seed: UInt64 = 0
     ) {
         gateways = (1...count).map { Gateway("g\($0)") }
         self.hosts = hosts
         authorities = Dictionary(
             uniqueKeysWithValues: ["ca", "staging"].map {
-                ($0, ModelAuthority(manner, at: Self.start, url: $0, seed: seed))
+                ($0, ModelCA(manner, at: Self.start, url: $0, seed: seed))
             }
         )
         for gateway in gateways { start(gateway) }
     }
 
-    var ca: ModelAuthority {
-        get { authorities[directory] ?? ModelAuthority(at: now) }
-        _modify { yield &authorities[directory, default: ModelAuthority(at: now)] }
+    var ca: ModelCA {
+        get { authorities[directory] ?? ModelCA(at: now) }
+        _modify { yield &authorities[directory, default: ModelCA(at: now)] }
     }
 
     var live: [Gateway] { gateways.filter { $0.table != nil } }
@@ -277,10 +277,10 @@ final class ModelGateways {
         }
     }
 
-    private func send(_ request: AuthorityRequest, _ table: inout CertificateTable)
-        -> ModelAuthority.Answer
+    private func send(_ request: ACMERequest, _ table: inout CertificateTable)
+        -> ModelCA.Answer
     {
-        func post() -> ModelAuthority.Answer {
+        func post() -> ModelCA.Answer {
             let challenges = table.reports.challenges
             let broken = broken
             return ca.send(request, as: table.account?.url ?? "") { host, token in

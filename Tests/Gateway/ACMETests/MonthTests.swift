@@ -91,7 +91,7 @@ private final class Months {
         let host = world.hosts.sorted()[random.index(below: world.hosts.count)]
         switch random.index(below: 12) {
         case 0..<3 where world.ca.outage == nil:
-            world.ca.outage = ModelAuthority.Outage.all.randomElement(using: &random)
+            world.ca.outage = ModelCA.Outage.all.randomElement(using: &random)
             after(draw(30, 4_500, 9 * Self.hour, 60 * Self.hour)) { world.ca.outage = nil }
             addHost()
         case 3 where gateway.skew == 0:

@@ -16,7 +16,7 @@ import Testing
         + #"{"type":"http-01","url":"chall","token":"t-1"}]}"#
 
     private func answer(_ body: String, _ status: Int = 200, retryAfter: Int64? = nil)
-        -> Result<AuthorityResponse, OrderFailure>
+        -> Result<ACMEResponse, OrderFailure>
     {
         .success(.init(status, location: "order", retryAfter: retryAfter, body: Array(body.utf8)))
     }
@@ -28,7 +28,7 @@ import Testing
     private func order(replaces: String? = nil, hasAdvice: Bool = true) throws -> Order {
         let advice = hasAdvice ? #","renewalInfo":"info""# : ""
         let text = #"{"newNonce":"nonce","newAccount":"account","newOrder":"new"\#(advice)}"#
-        let directory = try AuthorityDirectory(answer(text).get())
+        let directory = try ACMEDirectory(answer(text).get())
         return Order(for: "a.com", at: directory, signingRequest: [251, 255], replaces: replaces)
     }
 
@@ -41,7 +41,7 @@ import Testing
     }
 
     private func send(_ url: String, _ payload: String = "", after: Int64 = 0) -> Order.Step {
-        .send(AuthorityRequest(url, payload: Array(payload.utf8)), after: after)
+        .send(ACMERequest(url, payload: Array(payload.utf8)), after: after)
     }
 
     private func failure(_ step: Order.Step) -> OrderFailure? {
@@ -67,7 +67,7 @@ import Testing
         #expect(order.receive(answer("PEM")) == .issued(Array("PEM".utf8)))
     }
 
-    @Test func `a failed validation has the words of the authority`() throws {
+    @Test func `a failed validation has the words of the CA`() throws {
         var order = try order()
         _ = order.proceed()
         _ = order.receive(answer(Self.pending, 201))
@@ -179,8 +179,7 @@ import Testing
     }
 
     @Test(arguments: 0..<20 as Range<UInt64>)
-    func `no authority keeps an order going, or makes it order or commit twice`(seed: UInt64) throws
-    {
+    func `no CA keeps an order going, or makes it order or commit twice`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let texts = [
             Self.pending, Self.ready, Self.challenges, #"{"status":"valid"}"#,
@@ -218,7 +217,7 @@ import Testing
 
     @Test func `a request is signed over its header and its payload`() throws {
         let signer = RequestSigner(point: Array(0..<64)) { $0 }
-        let body = signer.body(of: AuthorityRequest("u", payload: [1]), nonce: "n", account: "k")
+        let body = signer.body(of: ACMERequest("u", payload: [1]), nonce: "n", account: "k")
         let parts = try JSONDecoder().decode([String: String].self, from: Data(body))
             .mapValues { String(decoding: Base64.decodeLoosely($0) ?? [], as: UTF8.self) }
         let header = #"{"alg":"ES256","kid":"k","nonce":"n","url":"u"}"#

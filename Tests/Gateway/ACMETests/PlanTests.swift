@@ -23,7 +23,7 @@ import Testing
 
     private func window(_ start: String, _ end: String) -> RenewalWindow? {
         let text = #"{"suggestedWindow":{"start":"\#(start)T00:00:00Z","end":"\#(end)T00:00:00Z"}}"#
-        return RenewalWindow(AuthorityResponse(200, body: Array(text.utf8)))
+        return RenewalWindow(ACMEResponse(200, body: Array(text.utf8)))
     }
 
     /// The times at which three gateways order in a week, if each order goes as `outcome` says.
@@ -90,7 +90,7 @@ import Testing
         }
     }
 
-    @Test func `nothing ends the pause that the authority has asked for`() throws {
+    @Test func `nothing ends the pause that the CA has asked for`() throws {
         var failure = OrderFailure(.rateLimited, "")
         failure.retryAfter = 2 * Self.day
         let orders = try week {
@@ -113,7 +113,7 @@ import Testing
         #expect(orders.count { (expiry - Self.day..<expiry).contains($0) } >= 12)
     }
 
-    @Test func `an account orders no more than its authority refills`() {
+    @Test func `an account orders no more than its CA refills`() {
         var (budget, orders) = (OrderBudget(), 0)
         for second in 0..<Int64(20_000) {
             while budget.nextOrder(at: Self.start + second) <= Self.start + second {
@@ -174,7 +174,7 @@ import Testing
             isTrusted: true
         )
         let pauses = (0..<7).map { _ in
-            held.take(advice: .success(AuthorityResponse(503, body: [])), at: 0)
+            held.take(advice: .success(ACMEResponse(503, body: [])), at: 0)
             return held.record.nextAdvice
         }
         #expect(pauses == [60, 120, 240, 480, 960, 1_920, 21_600])
@@ -202,15 +202,15 @@ import Testing
 
     @Test(
         arguments: [
-            ("*.a.com", HostObstacle.wildcard, true), ("10.0.0.1", .address, true),
+            ("*.a.com", HostFailure.wildcard, true), ("10.0.0.1", .address, true),
             ("[::1]", .address, true),
             ("localhost", .privateName, false), ("shop.internal", .privateName, false),
             ("1.a.com", nil, false),
-        ] as [(String, HostObstacle?, Bool)]
+        ] as [(String, HostFailure?, Bool)]
     )
-    func `some hosts get no order`(host: String, obstacle: HostObstacle?, holdsAlways: Bool) {
-        #expect(HostObstacle(of: host, atPublicAuthority: true) == obstacle)
-        #expect((HostObstacle(of: host, atPublicAuthority: false) != nil) == holdsAlways)
+    func `some hosts get no order`(host: String, failureReason: HostFailure?, holdsAlways: Bool) {
+        #expect(HostFailure(of: host, atPublicAuthority: true) == failureReason)
+        #expect((HostFailure(of: host, atPublicAuthority: false) != nil) == holdsAlways)
     }
 
     @Test(arguments: 0..<10 as Range<UInt64>)

@@ -34,10 +34,10 @@ import Testing
         }
     }
 
-    @Test(arguments: ModelAuthority.Outage.all.indices)
+    @Test(arguments: ModelCA.Outage.all.indices)
     func `an outage of three hours costs no certificate, and ends within an hour`(index: Int) {
         let world = ModelGateways(3, hosts: ["a"])
-        world.ca.outage = ModelAuthority.Outage.all[index]
+        world.ca.outage = ModelCA.Outage.all[index]
         world.run(for: 10_800)
         #expect(world.served("a") == nil)
         world.ca.outage = nil
@@ -56,7 +56,7 @@ import Testing
 
     @Test(arguments: 1...9)
     func `a crash at any step costs no certificate`(fatal: Int) {
-        var manner = ModelAuthority.Manner()
+        var manner = ModelCA.Manner()
         manner.signingTime = 2
         let world = ModelGateways(1, hosts: ["a"], manner)
         var steps = 0
@@ -119,7 +119,7 @@ import Testing
     }
 
     @Test func `broken hosts that fill the budget and all places delay no renewal`() throws {
-        var manner = ModelAuthority.Manner()
+        var manner = ModelCA.Manner()
         manner.validationTime = 25
         let world = ModelGateways(1, hosts: ["z"], manner)
         world.run(for: 60)
@@ -135,7 +135,7 @@ import Testing
     }
 
     @Test func `orders that only wait hold up no other`() {
-        var manner = ModelAuthority.Manner()
+        var manner = ModelCA.Manner()
         manner.signingTime = 500
         let world = ModelGateways(1, hosts: names("h", 40), manner)
         world.run(for: 20)
@@ -174,7 +174,7 @@ import Testing
 
     @Test(arguments: [400, 401, 403, 500])
     func `an account that is gone is replaced without a failed order`(status: Int) throws {
-        var manner = ModelAuthority.Manner()
+        var manner = ModelCA.Manner()
         manner.goneStatus = status
         let world = ModelGateways(1, hosts: ["a"], manner)
         world.run(for: 60)

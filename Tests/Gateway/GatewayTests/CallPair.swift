@@ -59,24 +59,24 @@ final class CallPair: Sendable {
         let call: Call
     }
 
-    func call(_ order: CallOrder, _ listener: @escaping CallListener) -> CallHandle {
-        let held = Held(call: Call(order.isStreamed, listener))
-        if order.body.count > 64 * 1024 - 512 { note("the call carries \(order.body.count)") }
+    func call(_ outgoing: OutgoingCall, _ listener: @escaping CallListener) -> CallHandle {
+        let held = Held(call: Call(outgoing.isStreamed, listener))
+        if outgoing.body.count > 64 * 1024 - 512 { note("the call carries \(outgoing.body.count)") }
         thread.post { [self] _ in
             under.withLock { $0 += 1 }
             let incoming = IncomingCall(
                 caller: caller,
-                method: order.method,
-                body: order.body,
-                isStreamed: order.isStreamed,
-                budget: order.timeout,
+                method: outgoing.method,
+                body: outgoing.body,
+                isStreamed: outgoing.isStreamed,
+                budget: outgoing.timeout,
                 handle: CallHandle { action in
                     self.thread.post { _ in self.act(action, held.call, isCaller: false) }
                 }
             )
             held.call.callee = ProxyEgress.serve(
                 incoming,
-                order.body,
+                outgoing.body,
                 to: .upstream,
                 among: desk,
                 desk.counts

@@ -25,7 +25,7 @@ import Testing
 
     /// Both ends of a call, without a network: what one end does, the other is told at once.
     private static func lead(
-        _ order: CallOrder,
+        _ outgoing: OutgoingCall,
         _ listener: @escaping CallListener,
         to calls: CallBroker
     )
@@ -52,10 +52,10 @@ import Testing
         }
         let incoming = IncomingCall(
             caller: "node1",
-            method: order.method,
-            body: order.body,
-            isStreamed: order.isStreamed,
-            budget: order.timeout,
+            method: outgoing.method,
+            body: outgoing.body,
+            isStreamed: outgoing.isStreamed,
+            budget: outgoing.timeout,
             handle: backward
         )
         let hear = ServerCall.start(incoming) { $1.reply(try await calls.answer($0)) }
@@ -79,7 +79,7 @@ import Testing
         let calls = CallBroker(limits)
         let node = ScriptedNode()
         node.script.withLock { script in
-            script.call = { order, listener in lead(order, listener, to: calls) }
+            script.call = { outgoing, listener in lead(outgoing, listener, to: calls) }
         }
         try await ServedNode.run(node, calls: calls) { try await body($0) }
     }

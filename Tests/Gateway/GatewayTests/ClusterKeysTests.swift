@@ -65,9 +65,9 @@ import Testing
             served.node.publish(.of(members))
             served.node.script.withLock { [calls] script in
                 script.keys = keys
-                script.call = { order, listener in
-                    calls.add(order)
-                    listener(answers[order.member] ?? .ended(.notCapable))
+                script.call = { outgoing, listener in
+                    calls.add(outgoing)
+                    listener(answers[outgoing.member] ?? .ended(.notCapable))
                     return CallHandle { _ in }
                 }
             }
@@ -205,13 +205,13 @@ import Testing
 
 /// The calls that a node was asked to make.
 private final class Calls: Sendable {
-    private let orders = Mutex<[CallOrder]>([])
+    private let orders = Mutex<[OutgoingCall]>([])
 
-    var all: [CallOrder] { orders.withLock { $0 } }
+    var all: [OutgoingCall] { orders.withLock { $0 } }
     /// Those that are more than a question.
-    var changes: [CallOrder] { all.filter { $0.body != Array("list".utf8) } }
+    var changes: [OutgoingCall] { all.filter { $0.body != Array("list".utf8) } }
 
-    func add(_ order: CallOrder) { orders.withLock { $0.append(order) } }
+    func add(_ outgoing: OutgoingCall) { orders.withLock { $0.append(outgoing) } }
 }
 
 /// The keys of three real nodes, changed through one of them.

@@ -38,7 +38,7 @@ import Testing
         var letters: [Letter]
     }
 
-    struct Standing: Decodable, Equatable {
+    struct JoinState: Decodable, Equatable {
         struct Consumer: Decodable, Equatable {
             var name: String
             var next: UInt64
@@ -234,9 +234,9 @@ import Testing
             _ = try lease("consumer=late&start=next", station)
             try send("b", station)
             let next = try newest(station) + 1
-            let standing: Standing = try station.served.ask("GET /consumers").decoded()
+            let joinState: JoinState = try station.served.ask("GET /consumers").decoded()
             #expect(
-                standing.consumers == [
+                joinState.consumers == [
                     .init(name: "jobs", next: next - 1, leased: 1, behind: 1),
                     .init(name: "late", next: next - 1, leased: 0, behind: 1),
                 ]

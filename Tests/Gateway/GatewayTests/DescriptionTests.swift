@@ -14,6 +14,7 @@ import TestSupport
 import Testing
 
 @testable import GatewayCluster
+@testable import GatewayJobs
 @testable import GatewayMessages
 @testable import GatewayRequests
 @testable import GatewayTraffic

@@ -10,6 +10,7 @@ import Testing
 @testable import Gateway
 @testable import GatewayCluster
 @testable import GatewayHealth
+@testable import GatewayJobs
 @testable import GatewayMessages
 @testable import GatewayRequests
 @testable import Memberlist

@@ -107,7 +107,7 @@ import Testing
         let keys = (0..<70_000).map { "\"\($0)\"" }
         func object(_ value: String) throws -> JSONTree {
             let text = "{" + keys.map { "\($0):\(value)" }.joined(separator: ",") + "}"
-            return try BodyReader.object(Array(text.utf8), maximumDepth: 16)
+            return try JSONBodyReader.object(Array(text.utf8), maximumDepth: 16)
         }
         let (ones, twos, nulls) = (try object("1"), try object("2"), try object("null"))
         #expect(ones.merged(with: twos) == twos)

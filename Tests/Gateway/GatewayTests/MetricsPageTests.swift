@@ -113,7 +113,7 @@ import Testing
         }
     }
 
-    @Test func `figures of the process are its own`() async throws {
+    @Test func `statistics of the process are its own`() async throws {
         let page = try await Self.page()
         let now = Date().timeIntervalSince1970
         let start = try #require(page.value("process_start_time_seconds"))

@@ -179,7 +179,7 @@ import Testing
         }
     }
 
-    @Test func `the stream of a removed authority's client ends, and no other`() async throws {
+    @Test func `the stream of a removed CA's client ends, and no other`() async throws {
         let authorities = try ["/CN=former", "/CN=kept"].map { try IssuedCertificate($0) }
         let server = authorities[1]
         let (both, one) = (

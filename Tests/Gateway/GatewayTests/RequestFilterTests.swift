@@ -63,7 +63,7 @@ import Wire
         ]
         for (client, atSite, atAPI) in cases {
             let request: Request = try request(Self.all.map { $0 + ": own" }, from: client)
-            let site = try PublicFront(request, trusting: proxies).head(of: request)
+            let site = try PublicFrontend(request, trusting: proxies).head(of: request)
             #expect(passed(site.fields) == atSite + Self.harmless, "\(client)")
             let api = try ProxyHead(name: "n")
                 .request(request, at: ApplicationTarget(request), hidesToken: false)
@@ -79,7 +79,7 @@ import Wire
     func `no upgrade leads to a protocol that carries requests`(offer: String, left: String?) throws
     {
         let request = try request(["Connection: Upgrade", "Upgrade: \(offer)"], from: "192.0.2.7")
-        let head = try PublicFront(request, trusting: TrustedProxies()).head(of: request)
+        let head = try PublicFrontend(request, trusting: TrustedProxies()).head(of: request)
         #expect(head.fields["Upgrade"] == left && head.isUpgrade == (left != nil))
         let unfiltered = RequestFrame(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
         let admitted = try backend().admit(unfiltered, from: "old")
@@ -165,7 +165,7 @@ import Wire
         let trailers = Self.fields(Self.ofProxies + Self.ofPaths + Self.ofNobody + forged + ["Sum"])
         let frames = try #require(ProxyFrameWriter.request(head)) + ProxyFrameWriter.end(trailers)
         let calls = try CallPair(backend(at: server.url))
-        _ = calls.call(CallOrder("node2", "pingd.proxy", body: frames, timeout: nil)) { _ in }
+        _ = calls.call(OutgoingCall("node2", "pingd.proxy", body: frames, timeout: nil)) { _ in }
         try eventually { seen.value != nil }
         #expect(seen.value == ["Sum: own"])
     }

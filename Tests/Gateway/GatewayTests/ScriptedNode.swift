@@ -19,22 +19,22 @@ final class ScriptedNode: ClusterNode {
         var snapshot = MemberSnapshot(version: 17, localName: "node1", members: [])
         var readiness = Node.Readiness(wantsToJoin: false, hasJoined: false, isLeaving: false)
         /// `nil`: the node never answers.
-        var answer: @Sendable (SendOrder) -> SendAnswer? = { _ in .success([]) }
+        var answer: @Sendable (MessageRequest) -> SendAnswer? = { _ in .success([]) }
         /// `nil`: the node never answers.
         var broadcastAnswer: Result<Int, BroadcastError>? = .success(2)
         var broadcasts: [[UInt8]] = []
         var batchAnswer: Result<BatchResult, BatchError> = .success(BatchResult())
-        var batches: [BatchOrder] = []
+        var batches: [MessageBatch] = []
         /// What calls come to.
-        var call: @Sendable (CallOrder, @escaping CallListener) -> CallHandle = { _, listener in
+        var call: @Sendable (OutgoingCall, @escaping CallListener) -> CallHandle = { _, listener in
             listener(.ended(.notCapable))
             return CallHandle { _ in }
         }
         var report: NodeReport? = NodeReport(named: "node1")
         var answersReports = true
-        /// The result of each trial of a link.
-        var trial: LinkTrial? = .flawless
-        var orders: [SendOrder] = []
+        /// The result of each link test of a link.
+        var linkTest: LinkTest? = .flawless
+        var orders: [MessageRequest] = []
         weak var delegate: GatewayCore?
         /// What the node was told to gossip of itself.
         var metadata: [[UInt8]] = []
@@ -78,17 +78,17 @@ final class ScriptedNode: ClusterNode {
 
     func perform(_ work: @escaping @Sendable () -> Void) { work() }
 
-    func send(_ order: SendOrder, completion: @escaping @Sendable (SendAnswer) -> Void) {
+    func send(_ outgoing: MessageRequest, completion: @escaping @Sendable (SendAnswer) -> Void) {
         let answer = script.withLock { script in
-            script.orders.append(order)
-            return script.answer(order)
+            script.orders.append(outgoing)
+            return script.answer(outgoing)
         }
         if let answer { completion(answer) }
     }
 
-    func send(_ order: BatchOrder) async -> Result<BatchResult, BatchError> {
+    func send(_ outgoing: MessageBatch) async -> Result<BatchResult, BatchError> {
         script.withLock { script in
-            script.batches.append(order)
+            script.batches.append(outgoing)
             return script.batchAnswer
         }
     }
@@ -100,13 +100,13 @@ final class ScriptedNode: ClusterNode {
         return await orNever(script.withLock { $0.broadcastAnswer })
     }
 
-    func call(_ order: CallOrder, _ listener: @escaping CallListener) -> CallHandle {
+    func call(_ outgoing: OutgoingCall, _ listener: @escaping CallListener) -> CallHandle {
         let call = script.withLock { $0.call }
-        return call(order, listener)
+        return call(outgoing, listener)
     }
 
-    func tryLink(to name: String, at address: String, _ size: TrialSize) async -> LinkTrial? {
-        script.withLock { $0.trial }
+    func tryLink(to name: String, at address: String, _ size: LinkTestSize) async -> LinkTest? {
+        script.withLock { $0.linkTest }
     }
 
     func report(completion: @escaping @Sendable (NodeReport?) -> Void) {
@@ -176,9 +176,9 @@ final class ScriptedNode: ClusterNode {
         latestProbes.add(name, roundTrip: roundTrip, endedAtUnixMilliseconds: time)
     }
 
-    var lastOrder: SendOrder? { script.withLock { $0.orders.last } }
+    var lastOrder: MessageRequest? { script.withLock { $0.orders.last } }
 
-    func answer(_ answer: @escaping @Sendable (SendOrder) -> SendAnswer?) {
+    func answer(_ answer: @escaping @Sendable (MessageRequest) -> SendAnswer?) {
         script.withLock { $0.answer = answer }
     }
 }
@@ -221,11 +221,13 @@ extension Member {
     }
 }
 
-extension LinkTrial {
-    static var flawless: LinkTrial {
-        var trial = LinkTrial()
-        (trial.small, trial.large) = (PacketTally(sent: 24), PacketTally(sent: 4))
-        (trial.connection, trial.bulk, trial.roundTrip) = (.answered, .answered, .milliseconds(1))
-        return trial
+extension LinkTest {
+    static var flawless: LinkTest {
+        var linkTest = LinkTest()
+        (linkTest.small, linkTest.large) = (PacketTally(sent: 24), PacketTally(sent: 4))
+        (linkTest.connection, linkTest.bulk, linkTest.roundTrip) = (
+            .answered, .answered, .milliseconds(1)
+        )
+        return linkTest
     }
 }

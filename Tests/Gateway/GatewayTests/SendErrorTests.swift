@@ -162,7 +162,7 @@ import Testing
     @Test func `a body nested deeper than the limit is refused, however deep`() async throws {
         let deep = String(repeating: "[", count: 400_000)
         let problem = try await refusal(of: "{\"json\":\(deep)")
-        #expect(problem.detail.contains("deeper than \(BodyReader.maximumDepth) levels"))
+        #expect(problem.detail.contains("deeper than \(JSONBodyReader.maximumDepth) levels"))
     }
 
     @Test(arguments: [

@@ -10,31 +10,31 @@ import Testing
 /// What `POST /send` makes of a message, over a real socket.
 @Suite(.scoped) struct SendRouteTests {
     /// The order that a JSON body becomes.
-    private func order(_ body: String, type: String? = nil) async throws -> SendOrder? {
-        var order: SendOrder?
+    private func outgoing(_ body: String, type: String? = nil) async throws -> MessageRequest? {
+        var outgoing: MessageRequest?
         try await ServedNode.run { served in
             let answer = try served.post(body, type: type)
             #expect(answer.status == 200, "\(answer.body)")
-            order = served.node.lastOrder
+            outgoing = served.node.lastOrder
         }
-        return order
+        return outgoing
     }
 
     private func payload(_ body: String) async throws -> String {
-        String(decoding: try #require(try await order(body)).payload, as: UTF8.self)
+        String(decoding: try #require(try await outgoing(body)).payload, as: UTF8.self)
     }
 
     @Test func `what curl -d sends becomes the bytes a stock Go node reads`() async throws {
-        let order = try #require(
-            try await order(
+        let outgoing = try #require(
+            try await outgoing(
                 #"{"key":"ping","value":0}"#,
                 type: "application/x-www-form-urlencoded"
             )
         )
-        #expect(String(decoding: order.payload, as: UTF8.self) == #"{"key":"ping","value":0}"#)
-        #expect(order.recipients == .everyoneElse)
-        #expect(order.reliable)
-        #expect(order.timeout == .seconds(10))
+        #expect(String(decoding: outgoing.payload, as: UTF8.self) == #"{"key":"ping","value":0}"#)
+        #expect(outgoing.recipients == .everyoneElse)
+        #expect(outgoing.reliable)
+        #expect(outgoing.timeout == .seconds(10))
     }
 
     @Test(arguments: [
@@ -59,11 +59,13 @@ import Testing
     }
 
     @Test func `how a message travels and whom it reaches is taken from the body`() async throws {
-        let one = try await order(#"{"text":"x","to":"node2","reliable":false,"timeout":"500ms"}"#)
+        let one = try await outgoing(
+            #"{"text":"x","to":"node2","reliable":false,"timeout":"500ms"}"#
+        )
         #expect(one?.recipients == .named(["node2"]))
         #expect(one?.reliable == false)
         #expect(one?.timeout == .milliseconds(500))
-        let several = try await order(#"{"text":"x","to":["b","a"],"timeout":"1m"}"#)
+        let several = try await outgoing(#"{"text":"x","to":["b","a"],"timeout":"1m"}"#)
         #expect(several?.recipients == .named(["b", "a"]))
         #expect(several?.timeout == .seconds(60))
     }
@@ -72,7 +74,7 @@ import Testing
         nil, "application/json", "Application/JSON; charset=utf-8", "application/ld+json",
     ])
     func `a body of a JSON type, or of none, is JSON`(type: String?) async throws {
-        #expect(try await order(#"{"text":"x"}"#, type: type)?.payload == Array("x".utf8))
+        #expect(try await outgoing(#"{"text":"x"}"#, type: type)?.payload == Array("x".utf8))
     }
 
     @Test func `the bytes of an octet stream are the payload as they are`() async throws {
@@ -84,11 +86,11 @@ import Testing
                 body: bytes
             )
             #expect(answer.status == 200)
-            let order = try #require(served.node.lastOrder)
-            #expect(order.payload == bytes)
-            #expect(order.recipients == .named(["a b", "c/d"]))
-            #expect(!order.reliable)
-            #expect(order.timeout == .seconds(2))
+            let outgoing = try #require(served.node.lastOrder)
+            #expect(outgoing.payload == bytes)
+            #expect(outgoing.recipients == .named(["a b", "c/d"]))
+            #expect(!outgoing.reliable)
+            #expect(outgoing.timeout == .seconds(2))
         }
     }
 
@@ -173,7 +175,7 @@ import Testing
 
     @Test func `a node that takes its time holds nobody else up`() async throws {
         try await ServedNode.run { served in
-            served.node.answer { order in order.timeout == .seconds(60) ? nil : .success([]) }
+            served.node.answer { outgoing in outgoing.timeout == .seconds(60) ? nil : .success([]) }
             let waiting = try served.open(
                 "POST /send",
                 body: Array(#"{"text":"x","timeout":"60s"}"#.utf8)

@@ -71,8 +71,8 @@ import Testing
         let gateway = try await start(limits: (9, 9))
         let (served, refused) = (Counted(), Counted())
         for _ in 0..<1_100 {
-            let order = CallOrder("web1", "echo", body: [], isStreamed: true, timeout: nil)
-            _ = gateway.node.call(order) { event in
+            let outgoing = OutgoingCall("web1", "echo", body: [], isStreamed: true, timeout: nil)
+            _ = gateway.node.call(outgoing) { event in
                 if case .reply(let status, _, _) = event {
                     (status == .ok ? served : refused).add(1)
                 }

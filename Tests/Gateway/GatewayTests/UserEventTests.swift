@@ -37,7 +37,7 @@ import Wire
 
     /// A node whose calls are answered as the test says; the stream has what they have carried.
     private func run(
-        answering answer: @escaping @Sendable (CallOrder) -> CallEvent = { _ in
+        answering answer: @escaping @Sendable (OutgoingCall) -> CallEvent = { _ in
             .reply(.ok, body: [], isStreamed: false)
         },
         _ body: (ServedNode, AsyncStream<(String, OutboxBatch)>) async throws -> Void
@@ -45,12 +45,12 @@ import Wire
         let (batches, continuation) = AsyncStream<(String, OutboxBatch)>.makeStream()
         try await ServedNode.run { served in
             served.node.script.withLock { script in
-                script.call = { order, listener in
-                    #expect(order.method == "pingd.event")
-                    if let batch = OutboxBatch(order.body) {
-                        continuation.yield((order.member, batch))
+                script.call = { outgoing, listener in
+                    #expect(outgoing.method == "pingd.event")
+                    if let batch = OutboxBatch(outgoing.body) {
+                        continuation.yield((outgoing.member, batch))
                     }
-                    listener(answer(order))
+                    listener(answer(outgoing))
                     return CallHandle { _ in }
                 }
             }

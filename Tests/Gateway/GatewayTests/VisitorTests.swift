@@ -84,7 +84,9 @@ import Wire
             "2001:db8::1": "2001:db8::1", "[2001:db8::1]:5": "2001:db8::1", "192.0.2.1, <b>": nil,
         ]
         for (list, visitor) in lists {
-            #expect(PublicFront.visitor(in: ["X-Forwarded-For": list], behind: proxies) == visitor)
+            #expect(
+                PublicFrontend.visitor(in: ["X-Forwarded-For": list], behind: proxies) == visitor
+            )
         }
     }
 

@@ -54,7 +54,7 @@ final class Holders {
     }
 
     func kill(_ name: String) {
-        members[name]?.standing = .away
+        members[name]?.holderState = .away
         pass(.zero)
     }
 
@@ -68,7 +68,7 @@ final class Holders {
     @discardableResult
     func showMembers() -> [String] {
         let running = holders.keys.sorted().filter {
-            members[$0]?.standing != .away && !frozen.contains($0)
+            members[$0]?.holderState != .away && !frozen.contains($0)
         }
         for name in running { holders[name]?.setMembers(members, at: now) }
         return running
@@ -201,7 +201,7 @@ final class Holders {
     /// The places in `ranked` of the running members that have the payload.
     func disks(with job: NewJob) -> [Int] {
         ranked.indices.filter {
-            members[ranked[$0]]?.standing != .away && tables[ranked[$0]]?.payload(job.id) != nil
+            members[ranked[$0]]?.holderState != .away && tables[ranked[$0]]?.payload(job.id) != nil
         }
     }
 }

@@ -6,7 +6,7 @@ import Testing
 
 @testable import JobQueue
 
-/// When a queue with busy workers counts as standing still.
+/// When a queue with busy workers counts as state still.
 @Suite(.scoped) struct QueueProgressTests {
     private func at(_ seconds: Int) -> Instant { .origin + .seconds(seconds) }
 

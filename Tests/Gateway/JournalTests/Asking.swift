@@ -203,7 +203,7 @@ struct Asking {
         try #require(inbox.map(\.message) == model.inbox.rows.map(\.message), "inbox: \(place)")
         let letters = JournalOperation.deadLetters(limit: 99, payloadBytes: .max)
         try await expect(letters, model.inbox.dead, "dead letters")
-        try await expect(.consumers(), model.inbox.standing, "consumers")
+        try await expect(.consumers(), model.inbox.statuses, "consumers")
         let copies = try await journal.perform(.copies(of: "m"))
         try #require(copies.map(\.number) == model.outbox.map(\.number), "outbox: \(place)")
         try #require(copies.map(\.status) == model.outbox.map(\.status), "outbox: \(place)")

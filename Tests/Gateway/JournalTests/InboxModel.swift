@@ -61,7 +61,7 @@ struct InboxModel {
         amount(messages.filter { $0.place == nil && $0.isDurable == durable })
     }
 
-    var standing: [ConsumerStatus] {
+    var statuses: [ConsumerStatus] {
         consumers.sorted { $0.key < $1.key }.map { name, consumer in
             ConsumerStatus(
                 name: name,

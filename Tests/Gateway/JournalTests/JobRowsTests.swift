@@ -63,7 +63,7 @@ extension JobStore {
     private static func record(_ id: Job.ID, in queue: String = "q", by primary: String = "a")
         -> JobRecord
     {
-        JobRecord(Job(id, in: queue, JobOptions(), by: primary, keepers: ["a", "b"], at: .origin))
+        JobRecord(Job(id, in: queue, JobOptions(), by: primary, replicas: ["a", "b"], at: .origin))
     }
 
     private static func change(_ chance: inout SplitMix64) -> Change {
@@ -171,7 +171,7 @@ extension JobStore {
         }
     }
 
-    @Test func `beyond the limit, only keys that every keeper has confirmed are forgotten`()
+    @Test func `beyond the limit, only keys that every replica has confirmed are forgotten`()
         async throws
     {
         try await Folder().once { journal in

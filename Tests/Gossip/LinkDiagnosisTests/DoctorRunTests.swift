@@ -4,7 +4,7 @@ import LinkDiagnosis
 import TestSupport
 import Testing
 
-/// Who tries whom, and what two trials of a link mean together.
+/// Who tries whom, and what two link tests of a link mean together.
 @Suite(.scoped) struct DoctorRunTests {
     private static let link = Link(from: "n0", to: "n1")
 
@@ -21,32 +21,36 @@ import Testing
         )
     }
 
-    private static func trial(lost: Int = 0, roundTrip: Int = 1) -> LinkTrial {
-        var trial = LinkTrial()
-        (trial.small, trial.large) = (PacketTally(sent: 24, lost: lost), PacketTally(sent: 4))
-        trial.roundTrip = lost < 24 ? .milliseconds(roundTrip) : nil
-        (trial.connection, trial.bulk) = (.answered, .answered)
-        return trial
+    private static func linkTest(lost: Int = 0, roundTrip: Int = 1) -> LinkTest {
+        var linkTest = LinkTest()
+        (linkTest.small, linkTest.large) = (PacketTally(sent: 24, lost: lost), PacketTally(sent: 4))
+        linkTest.roundTrip = lost < 24 ? .milliseconds(roundTrip) : nil
+        (linkTest.connection, linkTest.bulk) = (.answered, .answered)
+        return linkTest
     }
 
     private static func conclude(
-        _ trials: LinkTrial...,
+        _ linkTests: LinkTest...,
         limit: Duration = .seconds(2)
     ) -> DoctorRun.Conclusion {
         var run = run(members: 2, limit: limit)
-        for (index, trial) in trials.enumerated() { run.add(trial, of: link, isSecond: index > 0) }
+        for (index, linkTest) in linkTests.enumerated() {
+            run.add(linkTest, of: link, isSecond: index > 0)
+        }
         return run.conclusion()
     }
 
     @Test(arguments: ["n0", "n4"])
-    func `one member that hears a dead one outweighs the trials that meet silence`(hearer: String) {
+    func `one member that hears a dead one outweighs the link tests that meet silence`(
+        hearer: String
+    ) {
         var run = Self.run(members: 5)
         for (tester, targets) in run.firstRound() {
             for target in targets {
-                run.add(Self.trial(), of: Link(from: tester, to: target), isSecond: false)
+                run.add(Self.linkTest(), of: Link(from: tester, to: target), isSecond: false)
             }
         }
-        var silence = Self.trial(lost: 24)
+        var silence = Self.linkTest(lost: 24)
         (silence.connection, silence.bulk) = (.timedOut, .timedOut)
         for tester in ["n0", "n1", "n2", "n3"] {
             run.add(silence, of: Link(from: tester, to: "office"), isSecond: false)
@@ -75,58 +79,60 @@ import Testing
         var run = Self.run(members: 3)
         for (tester, targets) in run.firstRound() {
             for target in targets {
-                run.add(Self.trial(), of: Link(from: tester, to: target), isSecond: false)
+                run.add(Self.linkTest(), of: Link(from: tester, to: target), isSecond: false)
             }
         }
         #expect(run.secondRound() == [:])
-        run.add(Self.trial(lost: 1), of: Self.link, isSecond: false)
+        run.add(Self.linkTest(lost: 1), of: Self.link, isSecond: false)
         #expect(run.secondRound() == ["n0": ["n1"], "n1": ["n0"]])
     }
 
-    @Test func `a few lost packets are no fault, but those of both trials add up`() {
-        #expect(Self.conclude(Self.trial(lost: 2), Self.trial(lost: 1)).faults == [])
-        let lossy = Self.conclude(Self.trial(lost: 2), Self.trial(lost: 3))
+    @Test func `a few lost packets are no fault, but those of both link tests add up`() {
+        #expect(Self.conclude(Self.linkTest(lost: 2), Self.linkTest(lost: 1)).faults == [])
+        let lossy = Self.conclude(Self.linkTest(lost: 2), Self.linkTest(lost: 3))
         #expect(lossy.faults.map(\.cause) == [.lossy])
     }
 
     @Test func `what fails once is not called well`() {
         #expect(
-            Self.conclude(Self.trial(lost: 24), Self.trial()).faults.map(\.cause) == [.flapping]
+            Self.conclude(Self.linkTest(lost: 24), Self.linkTest()).faults.map(\.cause) == [
+                .flapping
+            ]
         )
-        let paused = Self.conclude(Self.trial(roundTrip: 700), Self.trial())
+        let paused = Self.conclude(Self.linkTest(roundTrip: 700), Self.linkTest())
         #expect(paused.faults == [] && paused.doubts == [Self.link])
     }
 
-    @Test func `silence proves nothing if the trial had too little time`() {
-        let hurried = Self.conclude(Self.trial(lost: 24), limit: .milliseconds(80))
+    @Test func `silence proves nothing if the link test had too little time`() {
+        let hurried = Self.conclude(Self.linkTest(lost: 24), limit: .milliseconds(80))
         #expect(hurried.faults == [] && hurried.doubts == [Self.link])
     }
 
     @Test func `a tester that was paused itself blames no other member`() {
-        var late = Self.trial(roundTrip: 900)
+        var late = Self.linkTest(roundTrip: 900)
         late.isStalled = true
         #expect(Self.conclude(late, late).faults == [] && Self.conclude(late).doubts == [Self.link])
     }
 
     @Test func `a link whose connections came only at a later attempt is not called well`() {
-        var late = Self.trial()
+        var late = Self.linkTest()
         late.connectsLate = true
-        #expect(Self.conclude(late, Self.trial()).doubts == [Self.link])
+        #expect(Self.conclude(late, Self.linkTest()).doubts == [Self.link])
     }
 
-    @Test func `a member without a trial is untried, unless it has left`() {
+    @Test func `a member without a link test is untried, unless it has left`() {
         var run = Self.run(members: 3)
         #expect(run.conclusion().untried == ["n1", "n2"])
-        run.add(Self.trial(lost: 24), of: Self.link, isSecond: false)
+        run.add(Self.linkTest(lost: 24), of: Self.link, isSecond: false)
         run.excuse("n1")
         #expect(run.conclusion().untried == ["n2"] && run.conclusion().faults == [])
     }
 
-    @Test func `a trial that connects refutes an earlier complaint of blocked TCP`() {
+    @Test func `a link test that connects refutes an earlier complaint of blocked TCP`() {
         var run = Self.run(members: 2)
         run.add(complaint: LinkState(.tcpBlocked), of: Self.link)
         #expect(run.conclusion().faults.map(\.cause) == [.tcpBlocked])
-        run.add(Self.trial(), of: Self.link, isSecond: false)
+        run.add(Self.linkTest(), of: Self.link, isSecond: false)
         #expect(run.conclusion().faults.isEmpty)
     }
 }

@@ -72,7 +72,7 @@ import Testing
             PendingReply(
                 .later(whenGone: nil) { text("too late") },
                 until: deadline,
-                RequestNote(id: "a")
+                RequestMetadata(id: "a")
             )
         }
         #expect(!pending().isOverdue(at: deadline - .milliseconds(1)))

@@ -165,7 +165,7 @@ import Testing
         }
     }
 
-    @Test func `a handshake that began before a new authority is judged by it`() async throws {
+    @Test func `a handshake that began before a new CA is judged by it`() async throws {
         try await withSecureServer { server, trust in
             let socket = try TestSocket(to: server.boundAddress)
             try eventually { server.statistics.connectionsOpen == 1 }

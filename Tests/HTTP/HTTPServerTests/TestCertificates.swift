@@ -3,11 +3,11 @@
 import Glibc
 import TLS
 
-/// Certificates of an authority that lives as long as the tests.
+/// Certificates of a CA that lives as long as the tests.
 enum TestCertificates {
     private static let authority = Result { try CertificateAuthority(name: "test", days: 2) }
 
-    /// A server called `localhost`; with `asksForCertificates` its clients are this authority's.
+    /// A server called `localhost`; with `asksForCertificates` its clients are this CA's.
     static func identity(
         _ name: String = "server",
         asksForCertificates: Bool = false

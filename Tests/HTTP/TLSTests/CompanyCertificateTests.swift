@@ -38,7 +38,7 @@ import Testing
         return (client, program.output.waitForEnd().contains("\nReused, "))
     }
 
-    @Test func `an intermediate authority admits its own clients, and no others of its root`()
+    @Test func `an intermediate CA admits its own clients, and no others of its root`()
         throws
     {
         let ours = try IssuedCertificate("/CN=ours", by: root, isAuthority: true)
@@ -49,7 +49,7 @@ import Testing
         #expect(try connect(printer.bundlePath, to: identity).client == nil)
     }
 
-    @Test func `a client trusts a server of an intermediate authority`() throws {
+    @Test func `a client trusts a server of an intermediate CA`() throws {
         let ours = try IssuedCertificate("/CN=ours", by: root, isAuthority: true)
         let identity = try IssuedCertificate("/CN=app", by: ours).identity()
         let server = try ScriptedServer { connection, _ in
@@ -86,7 +86,7 @@ import Testing
         #expect(try !connect(guest, to: identity, again, daysLater: 4).isResumed)
     }
 
-    @Test func `a verified client stays admitted as long as its authority is trusted`() throws {
+    @Test func `a verified client stays admitted as long as its CA is trusted`() throws {
         let other = try IssuedCertificate("/CN=root")
         let ann = try IssuedCertificate("/CN=ann", by: root)
         let client = try #require(

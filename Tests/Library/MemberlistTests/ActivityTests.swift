@@ -26,7 +26,7 @@ import Testing
         for _ in 0..<2 {
             await withCheckedContinuation { continuation in
                 first.post { node in
-                    node.lanes.collectFigures { node in
+                    node.lanes.collectStatistics { node in
                         node.publishActivity()
                         continuation.resume()
                     }

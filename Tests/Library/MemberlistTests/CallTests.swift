@@ -32,11 +32,11 @@ import Testing
     /// Makes a call whose body is written in pieces, and waits for all of the answer.
     static func call(
         _ node: Node,
-        _ order: CallOrder,
+        _ outgoing: OutgoingCall,
         pieces: [[UInt8]] = []
     ) async throws -> Answer {
         let heard = Heard()
-        let exchange = node.call(order) { heard.hear($0) }
+        let exchange = node.call(outgoing) { heard.hear($0) }
         var (unsent, outstanding) = (pieces[...], 0)
         func write() {
             while let piece = unsent.first, outstanding + piece.count <= CallHandle.writeWindow {
@@ -82,21 +82,21 @@ import Testing
         }
         let body = Pattern.bytes(5_000_000)
         try await within {
-            let ping = CallOrder(target, "ping", body: [], timeout: nil)
+            let ping = OutgoingCall(target, "ping", body: [], timeout: nil)
             let pingAnswer = try await Self.call(first, ping)
             #expect(pingAnswer == Answer(status: .ok))
-            let small = CallOrder(target, "echo", body: [1, 2, 3], timeout: nil)
+            let small = OutgoingCall(target, "echo", body: [1, 2, 3], timeout: nil)
             let smallAnswer = try await Self.call(first, small)
             #expect(smallAnswer == Answer(status: .ok, body: [1, 2, 3]))
             // Given in one piece, however long.
-            let whole = CallOrder(target, "echo", body: body, timeout: nil)
+            let whole = OutgoingCall(target, "echo", body: body, timeout: nil)
             let wholeAnswer = try await Self.call(first, whole)
             #expect(wholeAnswer == Answer(status: .ok, body: body))
             // Written as there is room.
             let pieces = stride(from: 0, to: body.count, by: 100_000).map {
                 Array(body[$0..<min(body.count, $0 + 100_000)])
             }
-            let streamed = CallOrder(target, "echo", body: [], isStreamed: true, timeout: nil)
+            let streamed = OutgoingCall(target, "echo", body: [], isStreamed: true, timeout: nil)
             let answer = try await Self.call(first, streamed, pieces: pieces)
             #expect(answer == Answer(status: .ok, body: body))
         }
@@ -109,8 +109,9 @@ import Testing
                 for number in 0..<1_000 {
                     group.addTask {
                         let body = [UInt8](repeating: UInt8(number & 0xFF), count: 70_000)
-                        let order = CallOrder("second", "echo", body: body, timeout: nil)
-                        return try await Self.call(first, order) == Answer(status: .ok, body: body)
+                        let outgoing = OutgoingCall("second", "echo", body: body, timeout: nil)
+                        return try await Self.call(first, outgoing)
+                            == Answer(status: .ok, body: body)
                     }
                 }
                 for try await isRight in group { #expect(isRight) }
@@ -134,25 +135,25 @@ import Testing
         ]
         try await within {
             for (member, method, answer) in cases {
-                let order = CallOrder(member, method, body: [], timeout: .seconds(10))
-                let orderAnswer = try await Self.call(first, order)
+                let outgoing = OutgoingCall(member, method, body: [], timeout: .seconds(10))
+                let orderAnswer = try await Self.call(first, outgoing)
                 #expect(orderAnswer == answer)
             }
-            let order = CallOrder("second", "fly", body: [], timeout: .seconds(10))
-            let unknown = try await Self.call(first, order)
+            let outgoing = OutgoingCall("second", "fly", body: [], timeout: .seconds(10))
+            let unknown = try await Self.call(first, outgoing)
             #expect(unknown.status == .unknownMethod)
         }
         await second.shutdown()
         try await first.waits { $0.member(named: "second")?.state == .dead }
         try await within {
-            let order = CallOrder("second", "ping", body: [], timeout: .seconds(10))
-            let orderAnswer = try await Self.call(first, order)
+            let outgoing = OutgoingCall("second", "ping", body: [], timeout: .seconds(10))
+            let orderAnswer = try await Self.call(first, outgoing)
             #expect(orderAnswer == Answer(failure: .memberNotAlive))
         }
         await first.shutdown()
         await stock.shutdown()
-        let order = CallOrder("first", "ping", body: [], timeout: .seconds(10))
-        let orderAnswer = try await Self.call(first, order)
+        let outgoing = OutgoingCall("first", "ping", body: [], timeout: .seconds(10))
+        let orderAnswer = try await Self.call(first, outgoing)
         #expect(orderAnswer == Answer(failure: .stopped))
     }
 
@@ -163,8 +164,8 @@ import Testing
             delegate: Self.serving { _ in { heard.hear($0) } }
         )
         try await within {
-            let order = CallOrder(target, "wait", body: [], timeout: .milliseconds(300))
-            let orderAnswer = try await Self.call(first, order)
+            let outgoing = OutgoingCall(target, "wait", body: [], timeout: .milliseconds(300))
+            let orderAnswer = try await Self.call(first, outgoing)
             #expect(orderAnswer == Answer(failure: .deadline))
             for await event in heard.events {
                 guard case .ended = event else { continue }
@@ -187,10 +188,10 @@ import Testing
             }
         )
         try await within {
-            let refused = CallOrder(target, "refuse", body: [], timeout: nil)
+            let refused = OutgoingCall(target, "refuse", body: [], timeout: nil)
             let refusedAnswer = try await Self.call(first, refused)
             #expect(refusedAnswer == Answer(failure: .cancelled))
-            let exchange = first.call(CallOrder(target, "wait", body: [], timeout: nil)) { _ in }
+            let exchange = first.call(OutgoingCall(target, "wait", body: [], timeout: nil)) { _ in }
             for await event in heard.events {
                 guard event != .taken(0) else {
                     // The member never learns of a call that is cancelled before it was sent.
@@ -217,9 +218,9 @@ import Testing
             }
         )
         try await within {
-            let order = CallOrder(target, "read", body: [], isStreamed: true, timeout: nil)
+            let outgoing = OutgoingCall(target, "read", body: [], isStreamed: true, timeout: nil)
             let pieces = Array(repeating: Pattern.bytes(100_000), count: 100)
-            let answer = try await Self.call(first, order, pieces: pieces)
+            let answer = try await Self.call(first, outgoing, pieces: pieces)
             #expect(answer == Answer(status: .tooLarge, body: [7]))
         }
     }
@@ -233,9 +234,9 @@ import Testing
         )
         _ = await second.join([first.boundAddress])
         try await first.waits { $0.member(named: "second")?.state == .alive }
-        let order = CallOrder("second", "sleep", body: [], isStreamed: true, timeout: nil)
+        let outgoing = OutgoingCall("second", "sleep", body: [], isStreamed: true, timeout: nil)
         let heard = Heard()
-        let exchange = first.call(order) { heard.hear($0) }
+        let exchange = first.call(outgoing) { heard.hear($0) }
         for _ in 0..<8 {
             exchange.perform(.write([UInt8](repeating: 1, count: 64 << 10), isLast: false))
         }
@@ -269,8 +270,8 @@ import Testing
                 return { _ in }
             }
         )
-        let order = CallOrder("second", "wait", body: [], timeout: .seconds(60))
-        let answer = Task { try await Self.call(first, order) }
+        let outgoing = OutgoingCall("second", "wait", body: [], timeout: .seconds(60))
+        let answer = Task { try await Self.call(first, outgoing) }
         for await _ in heard.events { break }
         try await second.leave()
         await second.shutdown()
@@ -286,8 +287,8 @@ import Testing
         }
         // The table keeps the dead for longer than the call may take.
         let (first, second) = try await LaneNodeTests.pair(delegate: serving)
-        let order = CallOrder("second", "wait", body: [], timeout: .seconds(3_000))
-        let answer = Task { try await Self.call(first, order) }
+        let outgoing = OutgoingCall("second", "wait", body: [], timeout: .seconds(3_000))
+        let answer = Task { try await Self.call(first, outgoing) }
         for await _ in heard.events { break }
         await second.shutdown()
         let ended = try await within { try await answer.value }

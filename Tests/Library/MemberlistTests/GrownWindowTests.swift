@@ -17,7 +17,7 @@ import Testing
         let body = (0..<2_000_000).map { UInt8($0 % 251) }
         try second.serve("get") { _ in body }
         let (events, continuation) = AsyncStream<CallEvent>.makeStream()
-        let handle = first.call(CallOrder("second", "get", body: [], timeout: nil)) {
+        let handle = first.call(OutgoingCall("second", "get", body: [], timeout: nil)) {
             continuation.yield($0)
         }
         var received: [UInt8] = []

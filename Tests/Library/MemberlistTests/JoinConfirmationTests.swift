@@ -58,6 +58,13 @@ import Testing
             $0.speaksSerf = !isSerfCluster
         }
         let report = await node.join([member.boundAddress])
-        #expect(report.failures.first?.reason.hasSuffix(advice) == true)
+        #expect(report.failures.first?.reason.contains("\(advice); its members") == true)
+    }
+
+    @Test func `a join of an address without a port names the port that was tried`() async throws {
+        let node = try await Cluster.node("node")
+        let port = try #require(node.boundAddress.split(separator: ":").last)
+        let report = await node.join(["127.0.0.2"])
+        #expect(report.failures.first?.reason.hasSuffix("is tried: \(port)") == true)
     }
 }

@@ -45,13 +45,13 @@ import Wire
     static func send(_ numbers: Range<Int>, from node: Node) -> AsyncStream<[Delivery]> {
         let (outcomes, continuation) = AsyncStream<[Delivery]>.makeStream()
         for number in numbers {
-            var order = SendOrder(
+            var outgoing = MessageRequest(
                 to: .named(["second"]),
                 payload: [UInt8](repeating: UInt8(number & 0xFF), count: 100),
                 timeout: .waitLimit
             )
-            order.confirm = .delivered
-            node.send(order) { continuation.yield((try? $0.get()) ?? []) }
+            outgoing.confirm = .delivered
+            node.send(outgoing) { continuation.yield((try? $0.get()) ?? []) }
         }
         return outcomes
     }

@@ -70,12 +70,12 @@ import Testing
         let messages = second.messages
         let (outcomes, continuation) = AsyncStream<[Delivery]>.makeStream()
         for number in 0..<2_000 {
-            var order = SendOrder(
+            var outgoing = MessageRequest(
                 to: .named(["second"]),
                 payload: [UInt8(number & 0xFF), UInt8(number >> 8)]
             )
-            order.confirm = .delivered
-            first.send(order) { continuation.yield((try? $0.get()) ?? []) }
+            outgoing.confirm = .delivered
+            first.send(outgoing) { continuation.yield((try? $0.get()) ?? []) }
         }
         try await within {
             var number = 0
@@ -98,9 +98,9 @@ import Testing
         let (first, _) = try await Self.pair()
         enum Word: Equatable { case answer(DeliveryStatus?), progress(DeliveryStatus) }
         let (words, continuation) = AsyncStream<Word>.makeStream()
-        var order = SendOrder(to: .named(["second"]), payload: [1])
-        order.progress = { continuation.yield(.progress($1.status)) }
-        first.send(order) { continuation.yield(.answer((try? $0.get())?.first?.status)) }
+        var outgoing = MessageRequest(to: .named(["second"]), payload: [1])
+        outgoing.progress = { continuation.yield(.progress($1.status)) }
+        first.send(outgoing) { continuation.yield(.answer((try? $0.get())?.first?.status)) }
         try await within {
             var heard: [Word] = []
             for await word in words {

@@ -83,7 +83,7 @@ import Testing
         let plain = try await Cluster.node("plain")
         let refused = await plain.join([first.boundAddress])
         #expect(refused.contacted == 0)
-        let words = "plain speaks delegate version 0; no version suits all of the living"
+        let words = "plain speaks delegate version 0; no version suits all live members"
         #expect(refused.failures.first?.reason.contains(words) == true, "\(refused)")
         let agent = try await Cluster.node("agent") { $0.delegateVersions = .serf }
         let report = await agent.join([first.boundAddress])

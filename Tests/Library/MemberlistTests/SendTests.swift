@@ -162,7 +162,7 @@ import Wire
         let (outcomes, continuation) = AsyncStream<[DeliveryFailure?]>.makeStream()
         // All are in the mailbox before the end is, so they are under way when it comes.
         for _ in 0..<100 {
-            first.send(SendOrder(to: .everyoneElse, payload: [1])) { result in
+            first.send(MessageRequest(to: .everyoneElse, payload: [1])) { result in
                 continuation.yield(((try? result.get()) ?? []).map(\.failure))
             }
         }
@@ -197,9 +197,9 @@ import Wire
 
     @Test func `a lane that is full hinders streams to that peer, and no packet`() async throws {
         let (full, first, second) = try await Self.nodeBesideFullPeer()
-        let order = SendOrder(to: .named(["second"]), payload: [1], timeout: .seconds(60))
+        let outgoing = MessageRequest(to: .named(["second"]), payload: [1], timeout: .seconds(60))
         for _ in 0..<StreamSends.waitingLimitPerPeer + StreamSends.concurrentStreamsPerPeer {
-            first.send(order) { _ in }
+            first.send(outgoing) { _ in }
         }
         await #expect(throws: SendError.overloaded) {
             _ = try await first.send([1], to: .named(["second"]))

@@ -47,7 +47,7 @@ import Testing
         #expect(wrong.errors.contains("cannot use your certificate or its key"))
     }
 
-    @Test func `an authority stays, and no certificate is replaced by accident`() throws {
+    @Test func `a CA stays, and no certificate is replaced by accident`() throws {
         let folder = try TemporaryFolder()
         let way = ["--folder", folder.path + "/tls"]
         #expect(try run(["tls", "init", "web1"] + way).status == 0)

@@ -127,9 +127,22 @@ import Testing
 
     @Test func `without a subcommand the help is shown`() throws {
         let plain = try TestProgram("pingctl").run([])
-        let asked = try TestProgram("pingctl").run(["--help"])
+        let asked = try TestProgram("pingctl").run(["-h"])
         #expect(plain == asked)
         #expect(plain.status == 0)
+        let lines = plain.output.split(separator: "\n", omittingEmptySubsequences: false)
+        #expect(lines.count <= 24 && lines.allSatisfy { $0.count <= 80 })
+        #expect(try TestProgram("pingctl").run(["help"]).output.contains("\n  reachability  "))
+    }
+
+    @Test(arguments: [
+        (["--to", "web2", "hello"], "hello"), (["hello", "--queue", "orders"], "hello"),
+        (["web2"], nil), (["--to", "web2", "web3", "--text", "hello"], nil),
+        (["--to", "web2", "hello", "--json", "1"], nil),
+    ])
+    func `send takes a bare text only beside a recipient`(words: [String], text: String?) {
+        let command = try? PingctlCommand.read(["send"] + words) as? SendCommand
+        #expect(command?.message.text == text)
     }
 
     /// Every command's words, groups and their subcommands.

@@ -199,8 +199,8 @@ import Testing
 
     @Test func `a stream without a sign of life is broken off and made again`() throws {
         let server = try server(.held(Answer.stream([Self.opening])))
-        let url = try #require(GatewayURL(server.url))
-        let client = GatewayClient(
+        let url = try #require(NodeURL(server.url))
+        let client = NodeClient(
             pool: try TransferPool(for: url),
             server: url,
             timeout: .seconds(30)

@@ -19,7 +19,7 @@ import Testing
     }
 
     @Test func `an address that a member announces is quoted in advice`() {
-        let server = GatewayURL.web(base: "http://a/$(x)", isLoopback: false)
+        let server = NodeURL.web(base: "http://a/$(x)", isLoopback: false)
         let sentence = PingctlError.wantsToken(member: "a", server).sentence
         #expect(sentence.hasSuffix("--url 'http://a/$(x)'"))
     }

@@ -17,12 +17,12 @@ import Testing
         ("http://[fe80::1%25eth0]:8946", "http://[fe80::1%25eth0]:8946", false),
     ])
     func `a URL is read as curl reads it`(text: String, base: String, isLoopback: Bool) {
-        #expect(GatewayURL(text) == .web(base: base, isLoopback: isLoopback))
+        #expect(NodeURL(text) == .web(base: base, isLoopback: isLoopback))
     }
 
     @Test func `a unix socket is on this machine`() {
-        #expect(GatewayURL("unix:/run/pingd.sock") == .unix(path: "/run/pingd.sock"))
-        #expect(GatewayURL("unix:/run/pingd.sock")!.isLocal)
+        #expect(NodeURL("unix:/run/pingd.sock") == .unix(path: "/run/pingd.sock"))
+        #expect(NodeURL("unix:/run/pingd.sock")!.isLocal)
     }
 
     @Test(arguments: [
@@ -31,7 +31,7 @@ import Testing
         "file:///etc/passwd",
     ])
     func `what is no node's URL is refused`(text: String) {
-        #expect(GatewayURL(text) == nil)
+        #expect(NodeURL(text) == nil)
     }
 
     @Test func `every byte of a query that is not plain is escaped`() {
@@ -42,8 +42,8 @@ import Testing
     }
 
     @Test func `a key and its value are sent with every digit`() {
-        let order = SendOrderText(to: ["a\"b"], isBestEffort: true, timeout: .seconds(3))
-        let (target, upload) = order.request(
+        let outgoing = SendRequestText(to: ["a\"b"], isBestEffort: true, timeout: .seconds(3))
+        let (target, upload) = outgoing.request(
             carrying: .keyValue(key: "k\n", value: 18_446_744_073_709_551_615)
         )
         #expect(target == "/send")
@@ -56,8 +56,8 @@ import Testing
     }
 
     @Test func `JSON is sent as it was typed`() {
-        let order = SendOrderText(to: [], isBestEffort: false, timeout: .milliseconds(1_500))
-        let (_, upload) = order.request(carrying: .json("1.000000000000000000001"))
+        let outgoing = SendRequestText(to: [], isBestEffort: false, timeout: .milliseconds(1_500))
+        let (_, upload) = outgoing.request(carrying: .json("1.000000000000000000001"))
         #expect(
             String(decoding: upload.bytes, as: UTF8.self)
                 == #"{"json":1.000000000000000000001,"reliable":true,"timeout":"1500ms"}"#
@@ -65,8 +65,8 @@ import Testing
     }
 
     @Test func `bytes are sent raw, and the query says the rest`() {
-        let order = SendOrderText(to: ["a", "b"], isBestEffort: false, timeout: .seconds(10))
-        let (target, upload) = order.request(carrying: .bytes([0, 255]))
+        let outgoing = SendRequestText(to: ["a", "b"], isBestEffort: false, timeout: .seconds(10))
+        let (target, upload) = outgoing.request(carrying: .bytes([0, 255]))
         #expect(target == "/send?to=a&to=b&reliable=true&timeout=10s")
         #expect(upload.contentType == "application/octet-stream")
         #expect(upload.bytes == [0, 255])

@@ -28,7 +28,7 @@ import Testing
         #expect(try run("members", "-o", "template={{service}}").status == 64)
     }
 
-    @Test func `the table has the figures of requests`() throws {
+    @Test func `the table has the statistics of requests`() throws {
         let application = try CannedServer(.problem(500, "broken", detail: "It is broken."))
         let node = try NodeProcess("web1", ["--service", "api=\(application.url)"])
         try eventually { try node.ask("GET /services/api/proxy/").status == 500 }

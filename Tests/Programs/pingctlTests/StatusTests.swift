@@ -107,6 +107,13 @@ import Testing
         #expect(lines.contains(["1", "web1", "0.3"]) && lines.contains(["2", "web2", "loss:25%"]))
     }
 
+    @Test func `the doctor says how large the cluster is if it has asked only some`() {
+        var body = DoctorBody(at: "", asked: 1, answered: 1, silent: [], findings: [])
+        (body.pairs, body.pairsTested) = (6, 3)
+        let line = DoctorCommand.coverage(of: body)
+        #expect(line == "1 of 4 members asked, 1 answered, 3 of 6 pairs tested")
+    }
+
     @Test func `what is wrong is named with its cause, since when, and what to do`() throws {
         let outcome = try run(["status"], try CannedServer(Self.status([Self.finding, Self.note])))
         #expect(outcome.status == 1)

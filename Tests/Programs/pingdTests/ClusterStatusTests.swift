@@ -105,7 +105,7 @@ import Testing
         try eventually { try status(back).ok }
     }
 
-    @Test func `a site's figures and failures are summed over its gateways`() throws {
+    @Test func `a site's statistics and failures are summed over its gateways`() throws {
         let server = try ScriptedServer { connection, _ in
             guard let head = try? connection.head() else { return }
             let status = "\(head)".contains("/x/bad") ? 500 : 204
@@ -123,11 +123,15 @@ import Testing
             try back.ask("GET /traffic").decoded(TrafficBody.self)
         }
         try eventually {
-            try traffic().sites?.map { "\($0.site) \($0.figures.errors)/\($0.figures.requests)" }
+            try traffic().sites?.map {
+                "\($0.site) \($0.figures.errors)/\($0.figures.requests)"
+            }
                 == ["a.test 0/4", "b.test/x 2/2"]
         }
         let sum = try traffic()
-        #expect(sum.sites?[0].gateways == ["web1", "web2"] && sum.sites?[0].figures.p99Ms != nil)
+        #expect(
+            sum.sites?[0].gateways == ["web1", "web2"] && sum.sites?[0].figures.p99Ms != nil
+        )
         let failures = sum.failures?.filter { $0.site == "b.test/x" }
         #expect(
             failures?.map { "\($0.gateway) \($0.member ?? "") \($0.code)" }

@@ -119,13 +119,13 @@ import Testing
     }
 
     /// Kills when some more have been answered, at a moment that nobody has chosen.
-    private func kill(_ keeper: Keeper, _ log: Log, _ chance: inout some RandomNumberGenerator)
+    private func kill(_ replica: Keeper, _ log: Log, _ chance: inout some RandomNumberGenerator)
         throws
     {
         let enough = log.answers + Int.random(in: 1...40, using: &chance)
         try eventually("further answers") { log.answers >= enough }
         pause(for: .milliseconds(Int.random(in: 0...5, using: &chance)))
-        try keeper.kill()
+        try replica.kill()
     }
 
     /// Waits until nothing is under way, and compares what was said with what is there.

@@ -6,7 +6,7 @@ import TLS
 import TestSupport
 import Testing
 
-/// `--public-acme` with an authority that is down; `scripts/soak --certificates` has a real one.
+/// `--public-acme` with a CA that is down; `scripts/soak --certificates` has a real one.
 @Suite(.scoped) struct OrderedCertificateTests {
     private let directory = "https://\(TestPort.address())/dir"
     private let authority: CertificateAuthority
@@ -136,14 +136,14 @@ import Testing
         }
     }
 
-    @Test(arguments: ["the cluster has no key", "the secret differs", "the authority differs"])
+    @Test(arguments: ["the cluster has no key", "the secret differs", "the CA differs"])
     func `no key travels between gateways that do not belong together`(reason: String) throws {
         let secret = try TemporaryFile("# ours\r\n0123456789abcdef\r\n")
         let shared = reason.contains("no key") ? [] : key
         let own =
             reason.contains("secret")
             ? ["--public-acme-secret-file", secret.path]
-            : reason.contains("authority") ? ["--public-acme-directory", directory + "2"] : []
+            : reason.contains("CA") ? ["--public-acme-directory", directory + "2"] : []
         let first = try NodeProcess("first", options(data(with: pem("DNS:a.test"))) + shared)
         let second = try NodeProcess(
             "second",

@@ -9,7 +9,7 @@ import Testing
 
 /// The certificates of the API: what is said of wrong ones, and how they are replaced.
 @Suite(.scoped) struct TLSTests {
-    /// An authority, and the files of a test.
+    /// A CA, and the files of a test.
     private struct Authority {
         private let authority: CertificateAuthority
         let file: TemporaryFile
@@ -64,11 +64,11 @@ import Testing
             ),
             (
                 ["--http-tls-cert", server.path, "--http-tls-client-ca", empty.path],
-                "--http-tls-client-ca: \(empty.path) has no certificate of an authority"
+                "--http-tls-client-ca: \(empty.path) has no certificate of a CA"
             ),
             (
                 ["--upstream", "https://localhost", "--upstream-ca", empty.path],
-                "--upstream-ca: \(empty.path) has no certificate of an authority"
+                "--upstream-ca: \(empty.path) has no certificate of a CA"
             ),
         ]
         for (flags, sentence) in cases {

@@ -8,13 +8,13 @@ enum OrderProperties {
     static func check(_ input: UnsafeRawBufferPointer) throws(BrokenProperty) {
         let responses = input.split(separator: 0x0A).map { line in
             let isError = line.first == UInt8(ascii: " ")
-            return AuthorityResponse(isError ? 400 : 200, location: "o", body: Array(line))
+            return ACMEResponse(isError ? 400 : 200, location: "o", body: Array(line))
         }
         for window in responses.compactMap(RenewalWindow.init) {
             let certificate = CertificateSummary(fingerprint: "", from: 0, until: 900, obtained: 0)
             try hold(certificate.renewal(within: window) < 900, "a renewal comes before the end")
         }
-        guard let first = responses.first, let directory = try? AuthorityDirectory(first) else {
+        guard let first = responses.first, let directory = try? ACMEDirectory(first) else {
             return
         }
         var order = Order(for: "h", at: directory, signingRequest: [], replaces: "r")

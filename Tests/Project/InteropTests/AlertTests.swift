@@ -12,7 +12,7 @@ private struct Scrape {
     init(_ nodes: [NodeProcess], down: [NodeProcess] = []) throws {
         for node in down { values[#"up{job="pingd",instance="\#(node.name)"}"#] = "0" }
         for node in nodes {
-            // A status examines the node, which spares the wait for its next examination.
+            // A status checks the node, which spares the wait for its next self-check.
             _ = try node.ask("GET /status?local=true")
             let own = #"job="pingd",instance="\#(node.name)""#
             values["up{\(own)}"] = "1"

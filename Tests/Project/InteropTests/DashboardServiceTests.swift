@@ -75,8 +75,8 @@ extension RealPrograms {
             try #require(added.status / 100 == 2)
             try page.go(to: node.url)
             let list = "document.getElementById('queue-list')?.innerText"
-            let figures = "/orders\\s+one disk\\s+Waiting\\s+1\\s[^]*Holders\\s+<i>web1/"
-            try page.waits("the queue", until: "\(figures).test(\(list))")
+            let statistics = "/orders\\s+one disk\\s+Waiting\\s+1\\s[^]*Holders\\s+<i>web1/"
+            try page.waits("the queue", until: "\(statistics).test(\(list))")
             #expect(page.events("Runtime.exceptionThrown").isEmpty)
             try page.close()
         }

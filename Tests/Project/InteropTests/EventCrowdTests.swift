@@ -28,7 +28,7 @@ extension RealPrograms {
 
         @Test func `500 readers get every event in order, and cost at most 10 MiB`() throws {
             let counters = try Siege.lay(isWatched: true) { siege in
-                let before = try #require(ProcessFigures(of: siege.program))
+                let before = try #require(ProcessStatistics(of: siege.program))
                 let readers = try Self.readers(500, at: siege)
                 let teller = try siege.client()
                 var told = 0
@@ -40,7 +40,7 @@ extension RealPrograms {
                     }
                     readers.read(withinMilliseconds: told < Self.messages ? 0 : 100)
                 }
-                let during = try #require(ProcessFigures(of: siege.program))
+                let during = try #require(ProcessStatistics(of: siege.program))
                 #expect(during.residentKiB - before.residentKiB <= 10 * 1_024)
                 let first = readers[0].eventIDs
                 #expect(first.count == Self.messages)

@@ -108,7 +108,7 @@ extension RealPrograms {
 
         @Test func `10,000 parked connections take at most 20 MiB`() throws {
             try Siege.lay { siege in
-                let before = try #require(ProcessFigures(of: siege.program))
+                let before = try #require(ProcessStatistics(of: siege.program))
                 let clients = try (0..<10_000 - 2).map { try siege.client(net: 1 + $0 % 8) }
                 // Each has been served once, and then says nothing.
                 let request = Array("GET /members HTTP/1.1\r\nHost: localhost\r\n\r\n".utf8)
@@ -119,7 +119,7 @@ extension RealPrograms {
                 #expect(clients.allSatisfy { $0.status == 200 })
                 let open = try siege.figure("http-connections")
                 #expect(open == 10_000)
-                let after = try #require(ProcessFigures(of: siege.program))
+                let after = try #require(ProcessStatistics(of: siege.program))
                 #expect(after.residentKiB - before.residentKiB <= 20 * 1_024)
             }
         }

@@ -12,7 +12,7 @@ extension RealPrograms {
         @Test func `packets in packets and bombs unfold to no more than their limits`() throws {
             let nodes = try HostileNodes.start()
             let before = try nodes.victim.counters()
-            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            let warm = try #require(ProcessStatistics(of: nodes.victim.program))
             try Attacker.attack(nodes.victim, net: 71) { attacker in
                 // One at a time: a debug build needs seconds for all, and probes would wait.
                 for bomb in Self.packetBombs() {
@@ -43,7 +43,7 @@ extension RealPrograms {
             for reason in ["nested-too-deep", "too-many-parts", "decompression"] {
                 #expect(last.grown(prefix: "dropped-packet-\(reason)", since: after) >= 3)
             }
-            let now = try #require(ProcessFigures(of: nodes.victim.program))
+            let now = try #require(ProcessStatistics(of: nodes.victim.program))
             #expect(now.residentKiB - warm.residentKiB < 96 * 1_024)
         }
 
@@ -82,7 +82,7 @@ extension RealPrograms {
         @Test func `peers who drip are hung up on, and hold nobody else up`() async throws {
             let nodes = try HostileNodes.start()
             let before = try nodes.victim.counters()
-            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            let warm = try #require(ProcessStatistics(of: nodes.victim.program))
             async let dripping = Attacker.attack(nodes.victim, net: 72) { attacker in
                 try Drip.all(by: attacker, connections: 200, within: .seconds(30))
             }
@@ -92,7 +92,7 @@ extension RealPrograms {
             let after = try nodes.victim.counters()
             #expect(after.grown("streams-timed-out", since: before) >= 200)
             try eventually("the descriptors to be as before", within: .seconds(30)) {
-                guard let now = ProcessFigures(of: nodes.victim.program) else { return false }
+                guard let now = ProcessStatistics(of: nodes.victim.program) else { return false }
                 return now.descriptors <= warm.descriptors + 4
             }
             try nodes.expectWork()

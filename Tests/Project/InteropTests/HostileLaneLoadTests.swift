@@ -18,7 +18,7 @@ extension RealPrograms {
             let nodes = try Self.start(isSealed: isSealed)
             let friend = try nodes.friend.counters()
             try Self.expectCounted(seed: 1, isSealed, nodes)
-            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            let warm = try #require(ProcessStatistics(of: nodes.victim.program))
             async let exchanged: Void = Self.exchange(nodes, times: 40)
             try Self.expectCounted(seed: 2, isSealed, nodes)
             try await exchanged
@@ -46,7 +46,7 @@ extension RealPrograms {
                 encryption: isSealed ? secrets.map { Encryption($0.envelope) } : nil
             )
             let ping = encoder.encode(Ping(sequenceNumber: 1, node: "").encoded(), checksum: false)
-            try Attacker.attack(nodes.victim, net: 98, knock: ping) { attacker in
+            try Attacker.attack(nodes.victim, net: 98, tcpCheck: ping) { attacker in
                 for number in 0..<ghosts {
                     let alive = Alive(
                         incarnation: Incarnation(rawValue: 1),
@@ -141,12 +141,12 @@ extension RealPrograms {
         }
 
         /// Memory and descriptors as they were.
-        private static func expectFlat(_ node: NodeProcess, since warm: ProcessFigures) throws {
+        private static func expectFlat(_ node: NodeProcess, since warm: ProcessStatistics) throws {
             try eventually("the descriptors to be as before", within: .seconds(30)) {
-                guard let now = ProcessFigures(of: node.program) else { return false }
+                guard let now = ProcessStatistics(of: node.program) else { return false }
                 return now.descriptors <= warm.descriptors
             }
-            let now = try #require(ProcessFigures(of: node.program))
+            let now = try #require(ProcessStatistics(of: node.program))
             let grown = now.residentKiB - warm.residentKiB
             #expect(grown < 16 * 1_024, "from \(warm.residentKiB) KiB by \(grown) KiB")
         }
@@ -155,7 +155,7 @@ extension RealPrograms {
         {
             let nodes = try Self.start(isSealed: false, ghosts: 40)
             let before = try nodes.victim.counters()
-            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            let warm = try #require(ProcessStatistics(of: nodes.victim.program))
             let counts = try Attacker.attack(nodes.victim, net: 104) { attacker in
                 try Self.flood(attacker, openings: 1_000, ghosts: 40)
             }
@@ -202,7 +202,7 @@ extension RealPrograms {
         {
             let nodes = try Self.start(isSealed: false, ghosts: 40)
             let before = try nodes.victim.counters()
-            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            let warm = try #require(ProcessStatistics(of: nodes.victim.program))
             try Attacker.attack(nodes.victim, net: 105) { attacker in
                 try Self.tarry(attacker)
             }

@@ -37,7 +37,7 @@ extension RealPrograms {
                 encryption: isEncrypted ? cipher.map { Encryption($0) } : nil
             )
             try Self.expectCounted(load, net: 66, nodes)
-            let warm = try #require(ProcessFigures(of: nodes.victim.program))
+            let warm = try #require(ProcessStatistics(of: nodes.victim.program))
             var second = load
             second.seed = 2
             try Self.expectCounted(second, net: 67, nodes)
@@ -58,7 +58,7 @@ extension RealPrograms {
             let sent = try Attacker.attack(
                 nodes.victim,
                 net: net,
-                knock: load.knock
+                tcpCheck: load.tcpCheck
             ) { attacker in
                 try load.sendPackets(by: attacker)
                 try load.openStreams(by: attacker)
@@ -79,12 +79,12 @@ extension RealPrograms {
         }
 
         /// Memory and descriptors as they were; what streams and ghosts hold is given back in time.
-        private static func expectFlat(_ node: NodeProcess, since warm: ProcessFigures) throws {
+        private static func expectFlat(_ node: NodeProcess, since warm: ProcessStatistics) throws {
             try eventually("the descriptors to be as before", within: .seconds(30)) {
-                guard let now = ProcessFigures(of: node.program) else { return false }
+                guard let now = ProcessStatistics(of: node.program) else { return false }
                 return now.descriptors <= warm.descriptors + 4
             }
-            let now = try #require(ProcessFigures(of: node.program))
+            let now = try #require(ProcessStatistics(of: node.program))
             let grown = now.residentKiB - warm.residentKiB
             #expect(grown < 16 * 1_024, "from \(warm.residentKiB) KiB by \(grown) KiB")
         }

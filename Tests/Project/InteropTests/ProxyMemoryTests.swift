@@ -22,10 +22,10 @@ extension RealPrograms {
             try two.sees(alive: "node1", "node2")
             let folder = try Temporary.folder()
             try Self.transfer(8 << 20, through: one, folder)
-            let warm = try [one, two].map { try #require(ProcessFigures(of: $0.program)) }
+            let warm = try [one, two].map { try #require(ProcessStatistics(of: $0.program)) }
             try Self.transfer(Self.bytes, through: one, folder)
             for (node, before) in zip([one, two], warm) {
-                let after = try #require(ProcessFigures(of: node.program))
+                let after = try #require(ProcessStatistics(of: node.program))
                 let grown = after.peakKiB - before.peakKiB
                 #expect(
                     grown < 16 * 1_024,

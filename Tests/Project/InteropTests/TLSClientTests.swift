@@ -115,7 +115,7 @@ extension RealPrograms {
         func `the dashboard shows the members over TLS`() throws {
             let node = try Guarded(asksForCertificates: false)
             let page = try BrowserPage()
-            // The browser has a store of authorities of its own.
+            // The browser has a store of CAs of its own.
             try page.order("Security.setIgnoreCertificateErrors", ["ignore": true])
             try page.go(to: node.url)
             try page.waits(

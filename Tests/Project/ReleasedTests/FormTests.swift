@@ -52,7 +52,7 @@ import Testing
     }
 
     @Test func `the tags of jobs and findings are written and read as they were released`() throws {
-        let jobs = [JobTag.Standing.holding, .draining, .stopped]
+        let jobs = [JobTag.HolderState.holding, .draining, .stopped]
             .map { JobTag($0, run: 1_798_370_963_000, isEarlier: true) }
         let findings =
             [FindingTag.Level.unknown, .warning, .error]
@@ -61,19 +61,25 @@ import Testing
         #expect(findings.map { FindingTag($0.value) } == findings)
         try Released.expectKept(
             "tags.txt",
-            in: jobs.map { "\($0.standing): \(ReservedTag.jobs.rawValue)=\($0.value)" }
+            in: jobs.map { "\($0.holderState): \(ReservedTag.jobs.rawValue)=\($0.value)" }
                 + findings.map { "rank \($0.rank): \(ReservedTag.findings.rawValue)=\($0.value)" }
         )
     }
 
-    @Test func `the requests and trials of the doctor have the bytes that were released`() throws {
+    @Test func `the requests and link tests of the doctor have the bytes that were released`()
+        throws
+    {
         var lines: [String] = []
         for isThorough in [false, true] {
-            let request = TrialRequest(["one", "two"], isThorough: isThorough, limit: .seconds(2))
-            #expect(TrialRequest(request.encoded) == request)
+            let request = LinkTestRequest(
+                ["one", "two"],
+                isThorough: isThorough,
+                limit: .seconds(2)
+            )
+            #expect(LinkTestRequest(request.encoded) == request)
             lines.append("call, \(isThorough ? "second" : "first"): \(request.encoded.escaped)")
         }
-        var changes: [String: (inout LinkTrial) -> Void] = [
+        var changes: [String: (inout LinkTest) -> Void] = [
             "small": { $0.small = PacketTally(sent: 24, lost: 1) },
             "large": { $0.large = PacketTally(sent: 4, lost: 2) },
             "segments": { $0.segments = PacketTally(sent: 64, lost: 3) },
@@ -88,10 +94,10 @@ import Testing
             changes["connection \(result.rawValue)"] = { $0.connection = result }
         }
         for (name, change) in changes {
-            var trial = LinkTrial()
-            change(&trial)
-            #expect(LinkTrial(trial.encoded) == trial)
-            lines.append("trial, \(name): \(trial.encoded.escaped)")
+            var linkTest = LinkTest()
+            change(&linkTest)
+            #expect(LinkTest(linkTest.encoded) == linkTest)
+            lines.append("trial, \(name): \(linkTest.encoded.escaped)")
         }
         try Released.expectKept("methods/test-forms.txt", in: lines)
     }
@@ -157,7 +163,7 @@ import Testing
     }
 
     @Test func `the calls and replies of job queues have the bytes that were released`() throws {
-        var job = Job(7, in: "q", JobOptions(), by: "one", keepers: ["one", "two"], at: .origin)
+        var job = Job(7, in: "q", JobOptions(), by: "one", replicas: ["one", "two"], at: .origin)
         job.due = .origin - .seconds(2)
         let token = LeaseToken(job: 7, lease: 2, member: "one")
         let content = JobContent([65])

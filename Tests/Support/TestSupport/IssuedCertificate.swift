@@ -3,7 +3,7 @@
 import Foundation
 package import TLS
 
-/// A certificate as another authority than pingctl issues it, made by the program `openssl`.
+/// A certificate as another CA than pingctl issues it, made by the program `openssl`.
 package struct IssuedCertificate: Sendable {
     private let folder: String
     /// The certificate, then those of its issuers without the root, in PEM.
@@ -56,7 +56,7 @@ package struct IssuedCertificate: Sendable {
         try write(chain + read("key.pem"), "bundle.pem")
     }
 
-    /// The certificate alone, as a file of authorities has it.
+    /// The certificate alone, as a file of CAs has it.
     package func file() throws -> CertificateFile { try Self.file(path) }
 
     /// A server with this certificate, which admits the clients of `authorities` if there are any.

@@ -39,7 +39,7 @@ final class JournalBench: Sendable {
         tally = Mutex(Tally(running: writers))
     }
 
-    /// One line of figures.
+    /// One line of statistics.
     func run() async -> String {
         let before = Self.bytesWritten
         let start = Self.now
@@ -54,12 +54,12 @@ final class JournalBench: Sendable {
         return tally.withLock { tally in
             if let failure = tally.failure { return "failed: \(failure)" }
             let times = tally.times.sorted()
-            let figures = [
+            let statistics = [
                 writers, Int(Double(tally.messages) / spent), Int(Double(commits) / spent),
                 written / max(1, tally.messages), Int(times[times.count / 2] / 1_000),
                 Int(times[times.count * 99 / 100] / 1_000),
             ]
-            return figures.map(String.init).joined(separator: " ")
+            return statistics.map(String.init).joined(separator: " ")
         }
     }
 

@@ -22,7 +22,7 @@ const paintFigures = () => {
   const { all, median } = roundTrips();
   if (median === undefined) big("t-rtt", "–", "");
   else big("t-rtt", ...milliseconds(median).split(" "));
-  put($("t-rtt-more"), all.length === 0 ? "no member has been probed yet"
+  put($("t-rtt-more"), all.length === 0 ? "no live member has been probed"
     : `median, slowest ${milliseconds(all.at(-1))}`);
   if (report !== null) paintReport();
 };

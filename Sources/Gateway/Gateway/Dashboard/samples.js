@@ -95,7 +95,8 @@ const samples = (() => {
     root.dataset.samples = isThere ? "yes" : "no";
     if (!isThere) return;
     for (const [index, button] of buttons.entries()) {
-      button.setAttribute("aria-pressed", RANGES[index] === present);
+      // Until a range is picked, the charts show the node's whole life, which may be shorter.
+      button.setAttribute("aria-pressed", RANGES[index] === picked);
     }
     const bins = binned(present);
     const reason = times.length === 0 ? "The first sample takes some seconds."

@@ -124,7 +124,8 @@ const lineOf = event => {
     const isUnnamed = event.from === undefined || event.from === null;
     words.append(make("span", { class: "muted" }, isUnnamed ? " sender unknown, " : " from "));
     if (!isUnnamed) words.append(make("strong", {}, named(event.from)), " ");
-    words.append(make("span", { class: "muted" }, `by ${shown(event.message.via, 12)}`));
+    // Only a packet is worth a word, because such a message may get lost.
+    if (event.message.via === "packet") words.append(make("span", { class: "muted" }, "by UDP"));
   }
   return make("li", {}, make("time", { datetime: new Date(event.at).toISOString() },
     moment(event.at)), make("span", { class: `kind ${event.tone ?? tone}` }, label), words);

@@ -16,7 +16,7 @@ import Memberlist
 import MessageBuffers
 import Serf
 
-/// The parts of a gateway that need a node: messages, calls, keys, the proxy and the diagnosis.
+/// The parts of an API server that need a node: messages, calls, keys, the proxy and the diagnosis.
 final class NodeFeatures: Sendable {
     let settings: GatewaySettings
     let access: NodeAccess
@@ -41,7 +41,7 @@ final class NodeFeatures: Sendable {
     let sampler: Sampler
     let eventsAndQueries: EventsAndQueries
     let queues: JobQueues
-    let sqs: SQSFront
+    let sqs: SQSFrontend
     /// `nil` without a journal, like the outbox.
     let consumers: ConsumerQueue?
     private let outbox: Outbox?
@@ -126,7 +126,7 @@ final class NodeFeatures: Sendable {
             logger: logger
         )
         let signing = AccessControl(AccessPolicy(forSQSOf: settings), admission.refusedTokens)
-        sqs = SQSFront(queues.client, admission: signing)
+        sqs = SQSFrontend(queues.client, admission: signing)
         consumers = journal.map { ConsumerQueue($0) }
         receipts = DeliveryTracker(feed: feed)
         outbox = journal.map { [receipts] in Outbox($0, access, receipts, logger) }
@@ -268,7 +268,7 @@ final class NodeFeatures: Sendable {
 
     func note(isReloaded: Bool) {
         reloads.note(isReloaded: isReloaded)
-        diagnosis.timer.examineSoon()
+        diagnosis.timer.checkSoon()
     }
 
     /// Answers the requests that wait for a consumer's messages or for the delivery of a message.

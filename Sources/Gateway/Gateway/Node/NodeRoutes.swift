@@ -248,7 +248,7 @@ struct JoinRoute: Sendable {
     private static func order(
         _ body: [UInt8]
     ) throws(Problem) -> (addresses: [String], timeout: Duration) {
-        var reader = try BodyReader(body)
+        var reader = try JSONBodyReader(body)
         var addresses: [String]?
         var timeout: Duration?
         while let name = try reader.nextName() {

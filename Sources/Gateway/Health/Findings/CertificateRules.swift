@@ -6,7 +6,7 @@ import TextForms
 /// What a gateway knows of the certificates of its public sites.
 package struct CertificateFacts: Sendable {
     /// Why two gateways share no certificates.
-    package enum SharingObstacle: CaseIterable, Sendable {
+    package enum SharingFailure: CaseIterable, Sendable {
         case noKey, otherAuthority, otherSecret, silent
     }
 
@@ -14,13 +14,13 @@ package struct CertificateFacts: Sendable {
     package var failing: [CertificateBody] = []
     /// The hosts whose first order is under way.
     package var awaited: [String] = []
-    /// The hosts for which the authority would give no certificate.
+    /// The hosts for which the CA would give no certificate.
     package var impossible: [CertificateBody] = []
     /// The hosts whose certificate is of the present CA, and not trusted.
     package var untrusted: [String] = []
     /// The hosts with several files, whose best one is not trusted.
     package var untrustedFiles: [String] = []
-    package var unshared: [String: SharingObstacle] = [:]
+    package var unshared: [String: SharingFailure] = [:]
     /// When the ordered certificates end, in seconds since 1970; `failing` speaks for those.
     package var orderedExpiries: Set<Int64> = []
     /// The hosts that no file covers, at a gateway with TLS that orders nothing.
@@ -131,18 +131,18 @@ struct CertificateRules {
     }
 
     private var unshared: [FindingBody] {
-        CertificateFacts.SharingObstacle.allCases.compactMap { obstacle in
-            let names = facts.unshared.filter { $1 == obstacle }.keys.sorted()
+        CertificateFacts.SharingFailure.allCases.compactMap { failureReason in
+            let names = facts.unshared.filter { $1 == failureReason }.keys.sorted()
             guard let first = names.first else { return nil }
             let (reason, advice) =
-                switch obstacle {
+                switch failureReason {
                 case .noKey:
                     (
                         "the cluster has no key",
                         "Restart all nodes with the same --keyring or --key."
                     )
                 case .otherAuthority:
-                    ("the authority differs", "Give all gateways the same public-acme-directory.")
+                    ("the CA differs", "Give all gateways the same public-acme-directory.")
                 case .otherSecret:
                     ("the secret differs", "Give all gateways the same public-acme-secret-file.")
                 case .silent: ("calls get no answer", "Find the cause with pingctl doctor.")
@@ -150,11 +150,11 @@ struct CertificateRules {
             return FindingBody(
                 .certificatesUnshared,
                 // Gateways of different sites may have different secrets.
-                as: obstacle == .otherSecret ? .note : nil,
+                as: failureReason == .otherSecret ? .note : nil,
                 of: name,
                 about: first,
                 "\(name) shares no certificates with \(names.inWords), because \(reason). Each "
-                    + "orders its own, and the authority allows only a few.",
+                    + "orders its own, and the CA allows only a few.",
                 advice: advice
             )
         }

@@ -2,10 +2,10 @@
 
 package import GatewayAPI
 
-/// What a node knows of its own state; `SelfExamination` collects it.
+/// What a node knows of its own state; `SelfCheck` collects it.
 package struct NodeFacts: Sendable {
     /// The node's place in its cluster.
-    package enum Standing: Equatable, Sendable {
+    package enum JoinState: Equatable, Sendable {
         /// The node has joined, or has no cluster to join.
         case settled
         /// No member has answered, or only one with another key, label or protocol.
@@ -38,7 +38,7 @@ package struct NodeFacts: Sendable {
     }
 
     let name: String
-    package var standing: Standing = .settled
+    package var joinState: JoinState = .settled
     /// Why the last attempt to join failed, as `ADDRESS: REASON` without a full stop.
     package var joinFailures: [String] = []
     /// The Alertmanagers that wait for this node before they notify.

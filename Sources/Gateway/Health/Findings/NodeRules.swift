@@ -28,10 +28,10 @@ enum NodeRules {
     /// What the node cannot know at the moment, a sentence each.
     static func unchecked(_ node: NodeFacts) -> [String] {
         var gaps: [String] = uncheckedWork(node)
-        if node.standing == .leaving { gaps.append("\(node.name) is leaving its cluster.") }
+        if node.joinState == .leaving { gaps.append("\(node.name) is leaving its cluster.") }
         // In its first seconds, a node that others reject has no finding yet.
-        let isEarly: Bool = node.standing == .searching && node.uptime <= joinTime
-        if node.standing == .first || isEarly && node.knowsMembers,
+        let isEarly: Bool = node.joinState == .searching && node.uptime <= joinTime
+        if node.joinState == .first || isEarly && node.knowsMembers,
             let failure = node.joinFailures.first
         {
             gaps.append(
@@ -98,9 +98,9 @@ enum NodeRules {
     }
 
     private static func joining(_ node: NodeFacts) -> [FindingBody] {
-        if case .listedElsewhere(let address) = node.standing { return [waiting(node, address)] }
-        let isRefused: Bool = node.standing == .refused
-        guard isRefused || node.standing == .searching, node.uptime > joinTime else {
+        if case .listedElsewhere(let address) = node.joinState { return [waiting(node, address)] }
+        let isRefused: Bool = node.joinState == .refused
+        guard isRefused || node.joinState == .searching, node.uptime > joinTime else {
             return node.knowsMembers ? [] : [searching(node)]
         }
         let reasons: [String] = node.joinFailures.map(\.asSentence)
@@ -117,8 +117,8 @@ enum NodeRules {
                 advice: isRefused
                     ? "Read the log of that member. To watch the cluster without joining it, "
                         + "use --observe instead of --join."
-                    : "Compare --join, --label and the key with those of a member. The gossip "
-                        + "port must be open for TCP and UDP.",
+                    : "Compare --join, --serf, --label and the key with those of a member. The "
+                        + "gossip port must be open for TCP and UDP.",
                 evidence: reasons
             )
         ]

@@ -51,7 +51,7 @@ package struct SharedFindings: Equatable, Sendable {
         unchecked.append("The latest change of \(member) has not reached this node yet.")
     }
 
-    /// Is the same for members with the same problems, whatever their names and figures.
+    /// Is the same for members with the same problems, whatever their names and statistics.
     package func digest(toldBy member: String) -> UInt32 {
         let causes = findings.map { finding in
             let others = finding.allMembers.filter { $0 != member }

@@ -147,7 +147,7 @@ final class HolderCalls: Sendable {
             guard let self else { return }
             let members: QueueMembers? = directory.view?.members
             let (due, next) = holders.withLock { holders in
-                holders.forget { members?.members[$0]?.standing ?? .away == .away }
+                holders.forget { members?.members[$0]?.holderState ?? .away == .away }
                 return (holders.beginProbes(at: MonotonicClock.now), holders.nextDeadline)
             }
             for member in due { Task { await self.probe(member) } }

@@ -19,7 +19,7 @@ final class HolderDirectory: Sendable {
 
         /// The members that can be asked for their jobs, sorted.
         var present: [String] {
-            members.members.filter { $0.value.standing != .away }.keys.sorted()
+            members.members.filter { $0.value.holderState != .away }.keys.sorted()
         }
     }
 
@@ -70,19 +70,20 @@ final class HolderDirectory: Sendable {
                 tag = ownRun.map { JobTag(.draining, run: $0) }
             }
             guard let tag else { continue }
-            let isRetired: Bool = member.state == .left && tag.standing == .draining
+            let isRetired: Bool = member.state == .left && tag.holderState == .draining
             if !isRetired { state.view.disks += 1 }
-            let isServing = member.isPresent && tag.standing != .stopped
-            let standing: QueueMember.Standing = tag.standing == .holding ? .holding : .draining
+            let isServing = member.isPresent && tag.holderState != .stopped
+            let holderState: QueueMember.HolderState =
+                tag.holderState == .holding ? .holding : .draining
             let form: JobForm = tag.isEarlier ? .first : .second
             members[member.name] = QueueMember(
-                isServing ? standing : .away,
+                isServing ? holderState : .away,
                 run: tag.run,
                 form: form
             )
             members[member.name]?.isRetired = isRetired
             // A node that ends with jobs says so before it leaves, which one that died could not.
-            if tag.standing == .stopped || roster.hasDied(member) {
+            if tag.holderState == .stopped || roster.hasDied(member) {
                 state.view.absentSince[member.name] = former.view.absentSince[member.name] ?? .now
             }
         }

@@ -170,9 +170,11 @@ package final class JobQueues: NodeFeature {
         return await Task(operation: driver.holdings).value(within: timeout) ?? nil
     }
 
-    private func announce(_ standing: JobTag.Standing) async throws(Problem) {
-        guard standing == .stopped || !isRetiring.load(ordering: .acquiring) else { throw .leaving }
-        try await tag?.change { $0.wanted = standing }.next()
+    private func announce(_ holderState: JobTag.HolderState) async throws(Problem) {
+        guard holderState == .stopped || !isRetiring.load(ordering: .acquiring) else {
+            throw .leaving
+        }
+        try await tag?.change { $0.wanted = holderState }.next()
     }
 
     // MARK: Ending

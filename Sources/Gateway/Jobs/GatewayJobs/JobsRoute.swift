@@ -80,7 +80,7 @@ private struct JobsRequest {
         } else if Self.hasLines(request.body) {
             try read(lines: request.body, shared)
         } else {
-            var reader = try BodyReader(request.body)
+            var reader = try JSONBodyReader(request.body)
             try read(from: &reader, shared)
         }
     }
@@ -98,7 +98,7 @@ private struct JobsRequest {
     }
 
     private mutating func read(lines body: [UInt8], _ shared: JobChoices) throws(Problem) {
-        var reader = BodyReader(lines: body)
+        var reader = JSONBodyReader(lines: body)
         for (number, range) in JSONLines(body) {
             do throws(Problem) {
                 try reader.enterObject(in: range)
@@ -115,7 +115,8 @@ private struct JobsRequest {
         }
     }
 
-    private mutating func read(from reader: inout BodyReader, _ shared: JobChoices) throws(Problem)
+    private mutating func read(from reader: inout JSONBodyReader, _ shared: JobChoices)
+        throws(Problem)
     {
         var options = shared
         var fields = PayloadFields()
@@ -140,7 +141,7 @@ private struct JobsRequest {
         try append(JobContent(try fields.payload, attributes: attributes), options)
     }
 
-    private static func attributes(from reader: inout BodyReader) throws(Problem) -> [String:
+    private static func attributes(from reader: inout JSONBodyReader) throws(Problem) -> [String:
         String]
     {
         func refusal(_ reason: String) -> Problem {

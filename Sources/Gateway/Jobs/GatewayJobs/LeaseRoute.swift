@@ -149,7 +149,7 @@ struct LeaseRoute: Sendable {
         -> ([LeaseToken], FailureReport)
     {
         try request.requireJSON()
-        var reader = try BodyReader(request.body)
+        var reader = try JSONBodyReader(request.body)
         var tokens: [LeaseToken]?
         var error: String = ""
         var retries: Bool = true

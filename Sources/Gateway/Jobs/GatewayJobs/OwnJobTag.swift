@@ -8,10 +8,10 @@ import Synchronization
 /// Says in this node's tag `pingd.jobs` what the operator wants, unless the node cannot do that.
 final class OwnJobTag: Sendable {
     struct State: Sendable {
-        var wanted: JobTag.Standing
+        var wanted: JobTag.HolderState
         var run: UInt64
         /// What the tag says instead while the disk is sick.
-        var failing: JobTag.Standing?
+        var failing: JobTag.HolderState?
     }
 
     /// How long a change waits for the gossip.
@@ -22,10 +22,10 @@ final class OwnJobTag: Sendable {
 
     init(_ tag: JobTag, editor: MetadataEditor) {
         self.editor = editor
-        state = Mutex(State(wanted: tag.standing, run: tag.run))
+        state = Mutex(State(wanted: tag.holderState, run: tag.run))
     }
 
-    var wanted: JobTag.Standing { state.withLock(\.wanted) }
+    var wanted: JobTag.HolderState { state.withLock(\.wanted) }
 
     /// Whether the node should hold queues, and cannot tell the other members.
     var lacksRoom: Bool { wanted == .holding && !editor.present.announcesJobs }

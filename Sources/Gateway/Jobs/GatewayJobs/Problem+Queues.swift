@@ -149,7 +149,7 @@ extension Query {
     }
 }
 
-extension BodyReader {
+extension JSONBodyReader {
     mutating func ids(_ field: String, of queue: String) throws(Problem) -> [Job.ID] {
         try items(field, of: queue) { text in
             Job.ID(jobText: text.utf8).flatMap { $0.isOf(queue: queue) ? $0 : nil }

@@ -128,7 +128,7 @@ struct QueuesRoute: Sendable {
         -> Selection
     {
         try request.requireJSON()
-        var reader = try BodyReader(request.body)
+        var reader = try JSONBodyReader(request.body)
         var ids: [Job.ID]?
         var isAll = false
         var after: Job.ID?

@@ -45,7 +45,7 @@ struct SettingsRoute: Sendable {
     private static func change(in request: Request) throws(Problem) -> SettingsChange {
         let type = request.fields["Content-Type"]?.lowercased()
         if type?.hasPrefix("application/merge-patch+json") != true { try request.requireJSON() }
-        var reader = try BodyReader(request.body)
+        var reader = try JSONBodyReader(request.body)
         var values = QueueSettings()
         var fields: Set<SettingsChange.Field> = []
         while let name = try reader.nextName() {

@@ -76,7 +76,7 @@ struct SteeringRoute: Sendable {
 
     private static func ids(in request: Request, of queue: String) throws(Problem) -> [Job.ID] {
         try request.requireJSON()
-        var reader = try BodyReader(request.body)
+        var reader = try JSONBodyReader(request.body)
         var ids: [Job.ID]?
         while let name = try reader.nextName() {
             guard name == "ids" else { throw .unknownField(name, known: ["ids"]) }
@@ -92,7 +92,7 @@ struct SteeringRoute: Sendable {
         var states = QueueClient.purgedStates
         guard !request.body.isEmpty else { return states }
         try request.requireJSON()
-        var reader = try BodyReader(request.body)
+        var reader = try JSONBodyReader(request.body)
         while let name = try reader.nextName() {
             guard name == "states" else { throw .unknownField(name, known: ["states"]) }
             let texts = try reader.strings(

@@ -82,8 +82,8 @@ struct QueueCluster {
         post(.stop(refusesAll: true), to: index)
     }
 
-    mutating func set(_ standing: QueueMember.Standing, of index: Int) {
-        nodes[index].wanted = standing
+    mutating func set(_ holderState: QueueMember.HolderState, of index: Int) {
+        nodes[index].wanted = holderState
         spread(index)
     }
 
@@ -102,7 +102,7 @@ struct QueueCluster {
             let run: UInt64 = nodes[index].view[name]?.run ?? nodes[other].run
             return nodes[index].view[name] = QueueMember(.away, run: run)
         }
-        nodes[index].view[name] = QueueMember(nodes[other].standing, run: nodes[other].run)
+        nodes[index].view[name] = QueueMember(nodes[other].holderState, run: nodes[other].run)
     }
 
     // MARK: Time

@@ -78,9 +78,9 @@ struct QueueErrands {
     static func membersChanged(at entrance: Int, in cluster: inout QueueCluster) {
         let view: [String: QueueMember] = cluster.nodes[entrance].view
         let names: [String] = cluster.nodes.map(\.name)
-        cluster.nodes[entrance].watch.forget { view[$0]?.standing == .away }
+        cluster.nodes[entrance].watch.forget { view[$0]?.holderState == .away }
         giveUp(at: entrance, in: &cluster) { member, _ in
-            member != entrance && view[names[member]]?.standing == .away
+            member != entrance && view[names[member]]?.holderState == .away
         }
     }
 
@@ -133,7 +133,7 @@ struct QueueErrands {
             let view: [String: QueueMember] = cluster.nodes[index].view
             let now: Instant = cluster.now
             cluster.nodes[index].watch.endProbe(of: name, isAnswered: isAnswered, at: now)
-            cluster.nodes[index].watch.forget { view[$0]?.standing == .away }
+            cluster.nodes[index].watch.forget { view[$0]?.holderState == .away }
             if !isAnswered { giveUp(at: index, in: &cluster) { $1 && $0 == member } }
             watch(at: index, in: &cluster)
         }

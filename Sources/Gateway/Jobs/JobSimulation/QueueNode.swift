@@ -3,7 +3,7 @@
 import Determinism
 import JobQueue
 
-/// A simulated member: a `Holder` with its disk, driven as the gateway's `JobDriver` drives one.
+/// A simulated member: a `Holder` with its disk, driven as the API server's `JobDriver` drives one.
 struct QueueNode {
     /// The faults of the host, which outlast a restart.
     struct Sickness {
@@ -37,7 +37,7 @@ struct QueueNode {
     var skew: Duration = .zero
     var timeOfDay: Duration = .seconds(1_000_000)
     /// What the operator wants; `away` while the process does not run.
-    var wanted: QueueMember.Standing = .away
+    var wanted: QueueMember.HolderState = .away
     /// Whether the node refuses clients, and ends once its changes are sent.
     var isStopping: Bool = false
     private(set) var run: UInt64 = 0
@@ -60,13 +60,13 @@ struct QueueNode {
     var diskRoom: Int { sickness.isFull ? 0 : Self.room }
 
     /// What the node's tag says.
-    var standing: QueueMember.Standing {
+    var holderState: QueueMember.HolderState {
         guard isRunning, !health.isStopped, !sickness.isCalledDead else { return .away }
         return health.trouble == .full ? .draining : wanted
     }
 
     var otherHolders: Int {
-        sickness.isMute ? 0 : view.count { $0.key != name && $0.value.standing == .holding }
+        sickness.isMute ? 0 : view.count { $0.key != name && $0.value.holderState == .holding }
     }
 
     mutating func start(at now: Instant) {

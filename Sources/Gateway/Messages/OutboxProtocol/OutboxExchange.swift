@@ -20,7 +20,7 @@ package struct OutboxExchange: Sendable {
     }
 
     /// Why a member that is present does not get its messages.
-    package enum Obstacle: Sendable {
+    package enum Failure: Sendable {
         case inboxFull
         case notConfirmed
     }
@@ -48,8 +48,8 @@ package struct OutboxExchange: Sendable {
     /// When the next pause ends.
     package var nextDeadline: Instant? { shared.pauses.min?.end }
 
-    package func obstacle(for recipient: String, at now: Instant) -> Obstacle? {
-        deliveries[recipient]?.obstacle(at: now)
+    package func failureReason(for recipient: String, at now: Instant) -> Failure? {
+        deliveries[recipient]?.failureReason(at: now)
     }
 
     /// Makes sure that the outbox is searched for a member's messages after this call.

@@ -79,7 +79,7 @@ struct RecipientDelivery: Sendable {
     /// The highest number that `accept` has given a new identity; it does so once for a message.
     private var renewed: UInt64 = 0
     /// What the last attempt has shown.
-    private var lastObstacle: OutboxExchange.Obstacle?
+    private var lastFailure: OutboxExchange.Failure?
     private var pace = OfferPace()
     /// The most batches in a window: 1 after a failure, and one more for each confirmed batch.
     private var depth = OutboxWindow.depthLimit
@@ -89,14 +89,14 @@ struct RecipientDelivery: Sendable {
     var isAway: Bool { if case .away = phase { true } else { false } }
     var isFinished: Bool { if case .finished = phase { true } else { false } }
 
-    func obstacle(at now: Instant) -> OutboxExchange.Obstacle? {
+    func failureReason(at now: Instant) -> OutboxExchange.Failure? {
         let begun: Instant? =
             switch phase {
             case .offering(let offer): offer.begun
             case .sliding: window?.oldestBegun
             default: nil
             }
-        return begun.map { now - $0 > Self.promptTime } == true ? .notConfirmed : lastObstacle
+        return begun.map { now - $0 > Self.promptTime } == true ? .notConfirmed : lastFailure
     }
 
     mutating func handle(_ event: Event, _ context: inout DeliveryContext) {
@@ -122,7 +122,7 @@ struct RecipientDelivery: Sendable {
             offer(messages, &context)
         case (.findingNextAttempt, .nextAttempt(let wait?)):
             // An earlier process has postponed the oldest message.
-            if wait > .zero { lastObstacle = .notConfirmed }
+            if wait > .zero { lastFailure = .notConfirmed }
             pause(for: min(wait, Self.longestPause), &context)
         case (.findingNextAttempt, .nextAttempt(nil)):
             phase = .finished
@@ -146,7 +146,7 @@ struct RecipientDelivery: Sendable {
         case (.sendingAlone(let messages, let end), .sentAlone(let completion)):
             let first = messages[messages.startIndex]
             guard let completion else { return postpone(first, &context) }
-            lastObstacle = nil
+            lastFailure = nil
             let step = Step.sendAlone(messages.dropFirst(), until: end)
             ask(.complete([first], completion), as: .completing(then: step), &context)
         // If the journal cannot store the attempt, the pause is kept all the same.
@@ -172,7 +172,7 @@ struct RecipientDelivery: Sendable {
             fillWindow(&context)
         case .fillWindow: fillWindow(&context)
         case .waitForRoom(let count):
-            lastObstacle = .inboxFull
+            lastFailure = .inboxFull
             pause(for: pace.noteFullInbox(afterTaking: count, context.limits), &context)
         case .sendAlone(let messages, let end):
             guard let first = messages.first, context.now < end else { return beginRound(&context) }
@@ -219,7 +219,7 @@ struct RecipientDelivery: Sendable {
         case .confirmed(let reply):
             pace.noteConfirmation(context.limits)
             // An inbox that takes a small offer may still be full.
-            if pace.limit == nil { lastObstacle = nil }
+            if pace.limit == nil { lastFailure = nil }
             // Release 0.1.0 replies with no bytes, and passes unknown methods to its application.
             let opensWindow =
                 reply.map { $0.highest < messages[0].number } == true
@@ -316,7 +316,7 @@ struct RecipientDelivery: Sendable {
         }
         if case .confirmed = result {
             depth = min(depth + 1, OutboxWindow.depthLimit)
-            lastObstacle = nil
+            lastFailure = nil
             return complete(messages, then: .fillWindow, &context)
         }
         depth = 1
@@ -360,7 +360,7 @@ struct RecipientDelivery: Sendable {
 
     private mutating func postpone(_ message: OutboxMessage, _ context: inout DeliveryContext) {
         context.retries += 1
-        lastObstacle = .notConfirmed
+        lastFailure = .notConfirmed
         let time = min(.seconds(1 << min(message.attempts, 6)), Self.longestPause)
         ask(.postpone(message.number, for: time), as: .postponing(time), &context)
     }

@@ -2,7 +2,7 @@
 
 package import JSONText
 
-/// A JSON body of the API: the gateway writes it, and pingctl decodes the same type.
+/// A JSON body of the API: the API server writes it, and pingctl decodes the same type.
 ///
 /// A body needs only its properties. They are written in the order of their declaration, without
 /// those that are `nil`, with a `Double` rounded to thousandths and a dictionary sorted by key.
@@ -35,7 +35,7 @@ extension JSONWriter {
 /// Any JSON value, such as a member's metadata.
 ///
 /// Integers are exact from −2^63 to 2^64−1. A `Decoder` hides the order of keys and the spelling
-/// of numbers; the gateway must keep both, and reads a `JSONTree` instead.
+/// of numbers; the API server must keep both, and reads a `JSONTree` instead.
 package enum JSONValue: Equatable, Sendable {
     case null
     case bool(Bool)

@@ -92,7 +92,7 @@ package struct QueryEndBody: APIBody {
 
 /// The answer to `POST /queries/{name}` when it is not streamed.
 ///
-/// The gateway writes it answer by answer, in the order in which they came.
+/// The API server writes it answer by answer, in the order in which they came.
 package struct QueryResultBody: Decodable, Equatable, Sendable {
     package var name: String
     package var answers: [QueryAnswerBody]

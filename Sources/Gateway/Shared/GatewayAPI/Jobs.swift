@@ -28,7 +28,7 @@ package struct AddedJobsBody: APIBody {
 
 /// The answer to `POST /queues/{name}/lease`.
 ///
-/// The gateway writes it job by job: an array of bodies would hold every payload again.
+/// The API server writes it job by job: an array of bodies would hold every payload again.
 package struct LeasedJobsBody: Decodable, Equatable, Sendable {
     package struct Job: Decodable, Equatable, Sendable {
         /// The same in every attempt.

@@ -4,7 +4,7 @@ package import JSONText
 
 /// The answer to `GET /members`: the cluster as one node sees it.
 ///
-/// The gateway writes members straight from the member table (`MemberWriter`): the list is its
+/// The API server writes members straight from the member table (`MemberWriter`): the list is its
 /// hottest answer, and a copy of each member as a `MemberBody` would cost more than its JSON.
 package struct MembersBody: Decodable, Equatable, Sendable {
     /// How many members are in each state, whatever the filter.

@@ -57,7 +57,7 @@ package struct MessageBody: APIBody {
 
 /// The answer to `GET /messages`.
 ///
-/// The gateway writes it message by message: an array of bodies would hold every payload again.
+/// The API server writes it message by message: an array of bodies would hold every payload again.
 package struct MessagesBody: Decodable, Equatable, Sendable {
     package var messages: [MessageBody]
     /// One more than the number to continue after.
@@ -109,7 +109,7 @@ package struct AckResultBody: APIBody {
 
 /// The answer to `GET /messages` with `consumer`: the messages that this consumer has leased.
 ///
-/// The gateway writes it message by message, like `MessagesBody`.
+/// The API server writes it message by message, like `MessagesBody`.
 package struct LeaseBody: Decodable, Equatable, Sendable {
     /// A message and how often it has been leased.
     package struct Leased: Decodable, Equatable, Sendable {

@@ -2,7 +2,7 @@
 
 /// A word of a command line that a person may copy into a shell.
 ///
-/// The gateway and pingctl put names, addresses and paths into their advice with it.
+/// The API server and pingctl put names, addresses and paths into their advice with it.
 package enum ShellWord {
     /// The word as a shell reads it: in quotation marks if it has other characters than names.
     package static func quoted(_ word: String) -> String {

@@ -6,9 +6,9 @@ import Reactor
 package import TLS
 import TextForms
 
-/// How a gateway serves a node over HTTP.
+/// How an API server serves a node over HTTP.
 package struct GatewaySettings: Sendable {
-    /// How many HTTP threads a gateway may have.
+    /// How many HTTP threads an API server may have.
     package static let threadRange = 1...64
     /// The longest time that a request may wait for news.
     package static let longestWait: Duration = .seconds(300)
@@ -57,8 +57,8 @@ package struct GatewaySettings: Sendable {
     package var limits = GatewayLimits()
     /// How long members that died or left are shown.
     package var retention = Retention()
-    /// The time between two examinations of the node, whose findings go to the history.
-    package var examinationInterval: Duration = .seconds(30)
+    /// The time between two self-checks of the node, whose findings go to the history.
+    package var selfCheckInterval: Duration = .seconds(30)
     /// Announce the address of the API in the node's metadata, if other machines can reach it.
     package var announces = false
     /// Announce there that the node has lanes.
@@ -209,7 +209,7 @@ package struct GatewayLimits: Equatable, Sendable {
     }
 }
 
-/// Why a gateway could not be started; `description` is one sentence for the operator.
+/// Why an API server could not be started; `description` is one sentence for the operator.
 package enum GatewayStartError: Error, Equatable, Sendable {
     /// Other machines can reach the address, and no token is required.
     case openBindWithoutToken(String)
@@ -309,7 +309,7 @@ extension GatewayStartError: CustomStringConvertible {
     }
 }
 
-/// How a node wraps what it sends, so that its gateway can look at members in the same way.
+/// How a node wraps what it sends, so that its API server can look at members in the same way.
 package struct GossipEnvelope: Equatable, Sendable {
     package var label: [UInt8] = []
     /// Whether the node encrypts with its keys, if it has any.

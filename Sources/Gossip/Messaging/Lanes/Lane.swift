@@ -36,7 +36,7 @@ package struct Lane: ~Copyable, Sendable {
     var sendingBodies = 0
     var receivingBodies = 0
     /// Calls whose body waits for room, to get a `writable` event.
-    var awaitingRoom = WriterQueue()
+    var awaitingRoom = BodyQueue()
     /// Calls for which the next records carry a credit frame.
     var creditsDue: [LaneCallID] = []
     /// A time before which no call expires.

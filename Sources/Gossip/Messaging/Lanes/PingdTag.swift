@@ -7,7 +7,7 @@
 /// of the HTTP API, if others reach it; with TLS it begins with `https://`. The value has no comma,
 /// space or equals sign, with which Serf's tools separate tags.
 ///
-/// The gateway announces it; lanes and `GET /members` read it.
+/// pingd announces it; lanes and `GET /members` read it.
 package struct PingdTag: Equatable, Sendable {
     package static let name = "pingd"
 

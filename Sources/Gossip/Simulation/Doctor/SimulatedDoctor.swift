@@ -7,9 +7,9 @@ import Wire
 
 /// Runs a `DoctorDraw` in a simulated cluster, and then the doctor.
 ///
-/// Membership, the plan of the tests and their explanation are the code of a real node. The trials
-/// are a model: each packet meets the impairments, and another key, label or `--serf` is given by
-/// its result.
+/// Membership, the plan of the tests and their explanation are the code of a real node. The link
+/// tests are a model: each packet meets the impairments, and another key, label or `--serf` is
+/// given by its result.
 package struct SimulatedDoctor {
     /// The times of `pingctl doctor` without `--timeout`.
     private static let (limit, roundTime): (Duration, Duration) = (.seconds(3), .seconds(5))
@@ -112,7 +112,7 @@ package struct SimulatedDoctor {
         isSecond: Bool,
         in run: inout DoctorRun
     ) -> Set<Int> {
-        let size = TrialSize(isThorough: isSecond, limit: Self.limit)
+        let size = LinkTestSize(isThorough: isSecond, limit: Self.limit)
         let tasks = round.compactMap { name, targets in
             Int(name).map { (tester: $0, targets: targets.compactMap { Int($0) }) }
         }.sorted { $0.tester < $1.tester }
@@ -121,9 +121,9 @@ package struct SimulatedDoctor {
         for (tester, targets) in tasks {
             var call = ModelledConnection(from: draw.asker, to: tester, limit: Self.roundTime)
             let known = cluster.nodes[tester].links?.states ?? [:]
-            let trials = targets.filter { known[$0].map { $0.kind != .left } ?? false }
-                .map { ($0, trial(from: tester, to: $0, size)) }
-            let isComplete = trials.allSatisfy { $0.1.small.lost + $0.1.large.lost == 0 }
+            let linkTests = targets.filter { known[$0].map { $0.kind != .left } ?? false }
+                .map { ($0, linkTest(from: tester, to: $0, size)) }
+            let isComplete = linkTests.allSatisfy { $0.1.small.lost + $0.1.large.lost == 0 }
             let time = isComplete ? size.spread : size.limit
             let isOwn = tester == draw.asker
             guard isOwn || reach(tester, by: &call, targets: targets.count),
@@ -134,8 +134,8 @@ package struct SimulatedDoctor {
             }
             longest = max(longest, call.elapsed + time)
             answered.insert(tester)
-            for (target, trial) in trials {
-                run.add(trial, of: Link(from: "\(tester)", to: "\(target)"), isSecond: isSecond)
+            for (target, linkTest) in linkTests {
+                run.add(linkTest, of: Link(from: "\(tester)", to: "\(target)"), isSecond: isSecond)
             }
         }
         cluster.run(to: cluster.now + longest)
@@ -151,7 +151,7 @@ package struct SimulatedDoctor {
             && call.exchange([100 + 6 * targets], reply: 100 + 15 * targets, over: &cluster.network)
     }
 
-    // MARK: Trials
+    // MARK: Link tests
 
     private func mismatch(of member: Int) -> DrawnFault.MachineFault? {
         let kinds: [DrawnFault.MachineFault] = [.otherKey, .otherLabel, .otherSerf]
@@ -160,10 +160,10 @@ package struct SimulatedDoctor {
         }
     }
 
-    private mutating func trial(from: Int, to: Int, _ size: TrialSize) -> LinkTrial {
-        var trial = LinkTrial()
-        trial.small.sent = size.smallPings
-        trial.large.sent = size.largePings
+    private mutating func linkTest(from: Int, to: Int, _ size: LinkTestSize) -> LinkTest {
+        var linkTest = LinkTest()
+        linkTest.small.sent = size.smallPings
+        linkTest.large.sent = size.largePings
         for index in 0..<size.smallPings + size.largePings {
             let isLarge = index >= size.smallPings
             let there = cluster.network.fate(
@@ -174,35 +174,35 @@ package struct SimulatedDoctor {
             )
             let back = cluster.network.fate(of: .datagram, bytes: 60, from: to, to: from)
             if cluster.nodes[to].isResponsive, let there = there.delay, let back = back.delay {
-                trial.roundTrip = there + back + .milliseconds(1)
+                linkTest.roundTrip = there + back + .milliseconds(1)
             } else if isLarge {
-                trial.large.lost += 1
+                linkTest.large.lost += 1
             } else {
-                trial.small.lost += 1
+                linkTest.small.lost += 1
             }
         }
         // The target's own packets are heard only if it still takes the tester for a member.
         let sends = cluster.nodes[to].isResponsive && cluster.view(to, of: from) == .alive
         let arrives =
             cluster.network.fate(of: .datagram, bytes: 120, from: to, to: from).delay != nil
-        trial.isHeard = trial.roundTrip != nil || sends && arrives
+        linkTest.isHeard = linkTest.roundTrip != nil || sends && arrives
         let small = ping(from: from, to: to, Array(repeating: 70, count: size.segments), size)
         let bulk = Array(repeating: ModelledConnection.fullSegment, count: 7)
-        trial.connection = small.result
-        trial.bulk = ping(from: from, to: to, bulk, size).result
+        linkTest.connection = small.result
+        linkTest.bulk = ping(from: from, to: to, bulk, size).result
         if small.connection.roundTrip != nil, small.result != .refused {
             let lost = small.connection.retransmissions
-            trial.segments = PacketTally(sent: size.segments + lost, lost: lost)
-            trial.connectionRoundTrip = small.connection.roundTrip
+            linkTest.segments = PacketTally(sent: size.segments + lost, lost: lost)
+            linkTest.connectionRoundTrip = small.connection.roundTrip
         }
-        return trial
+        return linkTest
     }
 
     private mutating func ping(
         from: Int,
         to: Int,
         _ segments: [Int],
-        _ size: TrialSize
+        _ size: LinkTestSize
     ) -> (result: ConnectionResult, connection: ModelledConnection) {
         let spread = segments.count < size.segments ? .zero : size.spread
         var connection = ModelledConnection(from: from, to: to, limit: size.limit - spread)

@@ -5,7 +5,7 @@ import LinkDiagnosis
 import Membership
 import Wire
 
-/// What a simulated node remembers of the others, as a gateway does: links, and former members.
+/// What a simulated node remembers of the others, as pingd does: links, and former members.
 ///
 /// It lacks what needs sockets or lanes: late acks, failed connections and waiting messages.
 struct SimulatedLinks {

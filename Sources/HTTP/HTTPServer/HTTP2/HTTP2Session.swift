@@ -124,7 +124,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         switch result {
         case .success(let head): begin(id, head, hasBody: hasBody)
         case .failure(let fault):
-            let note: RequestNote = server.begin(refusing: fault, of: socket.peer)
+            let note: RequestMetadata = server.begin(refusing: fault, of: socket.peer)
             respond(server.router.problem(ServerProblem(fault)), to: .get, on: id, note)
         }
     }
@@ -137,7 +137,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
             return connection.reset(id, .refused)
         }
         let routed: RoutedRequest = server.dispatch(head, from: socket)
-        let note: RequestNote = server.begin(routed)
+        let note: RequestMetadata = server.begin(routed)
         guard case .pass(let handler) = routed.step else {
             server.countDeparture(note)
             return connection.reset(id, .needsHTTP1)
@@ -169,7 +169,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
 
     /// Sends a complete response; returns whether it has content.
     @discardableResult
-    func respond(_ response: Response, to method: HTTPMethod, on id: Int32, _ note: RequestNote)
+    func respond(_ response: Response, to method: HTTPMethod, on id: Int32, _ note: RequestMetadata)
         -> Bool
     {
         var response: Response = response
@@ -187,7 +187,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         length: Int?,
         to method: HTTPMethod,
         on id: Int32,
-        _ note: RequestNote
+        _ note: RequestMetadata
     ) -> Bool {
         server.count(head.status, bytes: length ?? 0, note, to: socket)
         let hasContent: Bool = head.status.allowsContent && method != .head && length != 0

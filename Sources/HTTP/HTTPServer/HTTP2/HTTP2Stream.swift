@@ -46,7 +46,7 @@ final class HTTP2Stream: ExchangeOwner {
     private var connection: HTTP2Connection { session.connection }
     private var now: Instant { server.loop.now }
 
-    func begin(_ reply: consuming StreamedReply, _ note: RequestNote, hasBody: Bool) {
+    func begin(_ reply: consuming StreamedReply, _ note: RequestMetadata, hasBody: Bool) {
         if !hasBody || head.length == .none { trailers = HeaderFields() }
         switch consume reply {
         case .now(let response): respond(response, note)
@@ -163,7 +163,7 @@ final class HTTP2Stream: ExchangeOwner {
         }
     }
 
-    private func respond(_ response: Response, _ note: RequestNote) {
+    private func respond(_ response: Response, _ note: RequestMetadata) {
         guard session.respond(response, to: head.method, on: id, note) else { return }
         unsent = response.body.count
         lastSent = now
@@ -206,7 +206,7 @@ final class HTTP2Stream: ExchangeOwner {
         }
         guard exchange?.hasBegun == false else { return reset(.cancelled, .stalled) }
         leave(.stalled)
-        let note: RequestNote = server.begin(refusing: .timeout, of: session.socket.peer)
+        let note: RequestMetadata = server.begin(refusing: .timeout, of: session.socket.peer)
         respond(server.router.problem(ServerProblem(.timeout)), note)
     }
 

@@ -14,7 +14,7 @@ protocol ExchangeOwner: AnyObject {
 
 /// The state of a request whose handler gets the body while it arrives.
 final class ActiveExchange: StreamedClient {
-    let note: RequestNote
+    let note: RequestMetadata
     let loop: EventLoop
     /// `nil` once the owner is done with the request; the listener refers to this object.
     private(set) var listener: (any StreamedListener)?
@@ -37,7 +37,7 @@ final class ActiveExchange: StreamedClient {
         of owner: any ExchangeOwner,
         on server: ServerLoop,
         _ listener: any StreamedListener,
-        _ note: RequestNote,
+        _ note: RequestMetadata,
         timeout: Duration
     ) {
         self.owner = owner

@@ -10,7 +10,7 @@ package import TLS
 ///
 /// It serves on threads of its own, or on those of its settings. Any thread may use it.
 ///
-/// The gateway runs one for its API, and one for each further address.
+/// The API server runs one for its API, and one for each further address.
 package final class Server: Sendable {
     /// The address with the actual port: `127.0.0.1:8946`, or `unix:/path`.
     package let boundAddress: String

@@ -6,7 +6,7 @@ import Reactor
 
 /// Requests whose handler gets the body while it arrives.
 extension Session: ExchangeOwner {
-    func begin(_ reply: consuming StreamedReply, _ note: RequestNote) -> ServerEffect {
+    func begin(_ reply: consuming StreamedReply, _ note: RequestMetadata) -> ServerEffect {
         switch consume reply {
         case .now(let response):
             return respond(response, note)

@@ -6,7 +6,7 @@ import Reactor
 
 /// Sends and counts responses.
 extension Session {
-    func respond(_ response: Response, _ note: RequestNote) -> ServerEffect {
+    func respond(_ response: Response, _ note: RequestMetadata) -> ServerEffect {
         if let whenLost = response.whenLost { expectDelivery(orElse: whenLost) }
         guard let prepared = response.prepared, note.fieldChange == nil else {
             var response = response
@@ -18,11 +18,11 @@ extension Session {
         return connection.respond(prepared, requestID: note.id, date: server.date, at: now)
     }
 
-    func serverResponse(_ response: Response, _ note: RequestNote) -> ServerResponse {
+    func serverResponse(_ response: Response, _ note: RequestMetadata) -> ServerResponse {
         server.response(response, note)
     }
 
-    func count(_ status: HTTPStatus, bytes: Int, _ note: RequestNote) {
+    func count(_ status: HTTPStatus, bytes: Int, _ note: RequestMetadata) {
         server.count(status, bytes: bytes, note, to: socket)
     }
 
@@ -64,7 +64,7 @@ extension Session {
     }
 
     /// Ends the wait of a request, and sends its response, or the beginning of one.
-    func answer(_ pending: PendingReply, _ respond: (RequestNote) -> ServerEffect) {
+    func answer(_ pending: PendingReply, _ respond: (RequestMetadata) -> ServerEffect) {
         forgetPending()
         connection.borrow(from: &server.buffers)
         pump(respond(pending.note))
@@ -107,9 +107,9 @@ final class PendingReply {
 
     let kind: Kind
     private var limit: ReplyDeadline
-    let note: RequestNote
+    let note: RequestMetadata
 
-    init(_ kind: Kind, until deadline: Instant, _ note: RequestNote) {
+    init(_ kind: Kind, until deadline: Instant, _ note: RequestMetadata) {
         self.kind = kind
         limit = ReplyDeadline(at: deadline)
         self.note = note
@@ -164,7 +164,9 @@ extension Session {
         var isDry = false
     }
 
-    func begin(_ stream: ResponseStream, with head: Response, _ note: RequestNote) -> ServerEffect {
+    func begin(_ stream: ResponseStream, with head: Response, _ note: RequestMetadata)
+        -> ServerEffect
+    {
         count(head.status, bytes: head.body.count, note)
         let effect = connection.stream(serverResponse(head, note), at: now)
         guard connection.isStreaming else { return effect }

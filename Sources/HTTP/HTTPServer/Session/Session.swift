@@ -55,7 +55,7 @@ final class Session: ServedConnection, DeadlineHandler {
     func begin(_ refusal: ServerProblem?) {
         if let refusal {
             connection.reject(at: now)
-            let note = RequestNote(id: server.requestIDs.next())
+            let note = RequestMetadata(id: server.requestIDs.next())
             pump(respond(server.router.problem(refusal), note))
         }
         endTurn()
@@ -300,18 +300,18 @@ final class Session: ServedConnection, DeadlineHandler {
     private func request(
         _ dispatch: RoutedRequest,
         _ body: [UInt8],
-        _ note: RequestNote
+        _ note: RequestMetadata
     ) -> Request {
         Request(dispatch, body: body, id: note.id, from: socket.peer, isSecure: socket.isSecure)
     }
 
-    private func begin(_ dispatch: RoutedRequest) -> RequestNote {
+    private func begin(_ dispatch: RoutedRequest) -> RequestMetadata {
         requestNumber += 1
         forgetDelivered()
         return server.begin(dispatch)
     }
 
-    private func follow(_ reply: consuming Reply, _ note: RequestNote) -> ServerEffect {
+    private func follow(_ reply: consuming Reply, _ note: RequestMetadata) -> ServerEffect {
         switch consume reply {
         case .now(let response):
             return respond(response, note)
@@ -328,7 +328,7 @@ final class Session: ServedConnection, DeadlineHandler {
         }
     }
 
-    private func wait(_ kind: PendingReply.Kind, for deadline: Duration, _ note: RequestNote) {
+    private func wait(_ kind: PendingReply.Kind, for deadline: Duration, _ note: RequestMetadata) {
         let longest = server.context.settings.longestReply
         pending = PendingReply(kind, until: now + min(deadline, longest), note)
         if let topic = pending?.topic { server.wait(self, on: topic, isStream: false) }
@@ -338,7 +338,7 @@ final class Session: ServedConnection, DeadlineHandler {
         forgetExchange(fault == .timeout ? .stalled : .malformed)
         requestNumber += 1
         dispatch = nil
-        let note: RequestNote = server.begin(refusing: fault, of: socket.peer)
+        let note: RequestMetadata = server.begin(refusing: fault, of: socket.peer)
         return respond(server.router.problem(ServerProblem(fault)), note)
     }
 

@@ -11,7 +11,7 @@ import Reactor
 final class CallEndpoint: DeadlineHandler {
     private enum Route {
         /// The lane has no room for the call. Can go to lane, ended.
-        case waiting(CallOrder)
+        case waiting(OutgoingCall)
         /// Can go to draining, ended.
         case lane(LaneCallID)
         /// The lane is done with the call; a part of the reply waits in `unread`. Can go to ended.
@@ -40,11 +40,11 @@ final class CallEndpoint: DeadlineHandler {
 
     /// Whether the member was already dead, and perhaps restarting, when the call was made.
     private let isForDead: Bool
-    /// See `CallOrder.failsFast`.
+    /// See `OutgoingCall.failsFast`.
     private(set) var failsFast: Bool = false
-    /// See `CallOrder.needsRoute`.
+    /// See `OutgoingCall.needsRoute`.
     private(set) var needsRoute: Bool = false
-    /// See `CallOrder.share`.
+    /// See `OutgoingCall.share`.
     private(set) var share: String?
     /// What this call has of `PeerLane.shares`.
     private var place: (share: String, isStreamed: Bool)?
@@ -81,16 +81,16 @@ final class CallEndpoint: DeadlineHandler {
     // MARK: Starting
 
     /// Calls a method of the other node, at once or when the lane has room.
-    func call(_ order: CallOrder, at now: Instant) {
-        var order = order
-        unsent.keepExcess(of: &order.body, isStreamed: &order.isStreamed)
-        isSending = order.isStreamed
-        deadline = order.timeout.map { now + $0 }
-        failsFast = order.failsFast
-        needsRoute = order.needsRoute
+    func call(_ outgoing: OutgoingCall, at now: Instant) {
+        var outgoing = outgoing
+        unsent.keepExcess(of: &outgoing.body, isStreamed: &outgoing.isStreamed)
+        isSending = outgoing.isStreamed
+        deadline = outgoing.timeout.map { now + $0 }
+        failsFast = outgoing.failsFast
+        needsRoute = outgoing.needsRoute
         if failsFast { peer?.lane.dialer.endPause(at: now) }
-        route = .waiting(order)
-        if let name = order.share, let peer {
+        route = .waiting(outgoing)
+        if let name = outgoing.share, let peer {
             guard peer.shares.take(name, isStreamed: isSending, on: peer.lane) else {
                 return end(.overloaded)
             }
@@ -103,12 +103,12 @@ final class CallEndpoint: DeadlineHandler {
     }
 
     /// Calls a method of this node, whose end is `other`.
-    func call(_ order: CallOrder, _ other: CallEndpoint, at now: Instant) {
+    func call(_ outgoing: OutgoingCall, _ other: CallEndpoint, at now: Instant) {
         route = .local(other)
         other.route = .local(self)
-        isSending = order.isStreamed
-        other.isReceiving = order.isStreamed
-        if let timeout = order.timeout {
+        isSending = outgoing.isStreamed
+        other.isReceiving = outgoing.isStreamed
+        if let timeout = outgoing.timeout {
             timer = calls.loop.schedule(at: now + timeout, for: self)
         }
     }
@@ -126,12 +126,12 @@ final class CallEndpoint: DeadlineHandler {
     func retry(at now: Instant) -> Bool {
         guard let peer else { return true }
         if let reply = delayedReply { return send(reply, on: peer) }
-        guard case .waiting(let order) = route else { return true }
+        guard case .waiting(let outgoing) = route else { return true }
         do throws(LaneSendError) {
             let call = try peer.lane.call(
-                order.method,
-                body: order.body,
-                isStreamed: order.isStreamed,
+                outgoing.method,
+                body: outgoing.body,
+                isStreamed: outgoing.isStreamed,
                 deadline: deadline,
                 at: now
             )

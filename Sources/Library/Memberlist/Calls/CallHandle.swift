@@ -27,7 +27,7 @@ package struct CallHandle: Sendable {
         /// Gives up a call to a member that does not answer; `CallEvent.ended` says whether the
         /// member may have it. Unless `evenIfSent`, a call that it may have continues.
         case withdraw(evenIfSent: Bool)
-        /// Gives a reply what `CallOrder.share` gives a call: its turns on a lane that is full.
+        /// Gives a reply what `OutgoingCall.share` gives a call: its turns on a lane that is full.
         case share(String)
 
         /// Bytes of the body.
@@ -91,7 +91,7 @@ package struct IncomingCall: Sendable {
 }
 
 /// A call to make.
-package struct CallOrder: Sendable {
+package struct OutgoingCall: Sendable {
     /// The name of the member to call, which can be this node.
     package var member: String
     /// 1 to 255 bytes of UTF-8.
@@ -125,11 +125,11 @@ package struct CallOrder: Sendable {
     }
 }
 
-extension CallOrder {
+extension OutgoingCall {
     /// Makes the call with `start`, and waits for the whole reply of at most `limit` bytes.
     package func reply(
         atMost limit: Int,
-        by start: @Sendable (CallOrder, @escaping CallListener) -> CallHandle
+        by start: @Sendable (OutgoingCall, @escaping CallListener) -> CallHandle
     ) async throws(CallError) -> [UInt8] {
         guard !Task.isCancelled else { throw .cancelled }
         let (events, continuation) = AsyncStream<CallEvent>.makeStream()

@@ -28,16 +28,16 @@ final class NodeCalls {
     var underWay: [CallEndpoint] { Array(endpoints.values) }
 
     /// Makes a call.
-    func call(_ id: CallID, _ order: CallOrder, _ observer: CallObserver) {
+    func call(_ id: CallID, _ outgoing: OutgoingCall, _ observer: CallObserver) {
         counts.made += 1
         do throws(CallFailure) {
-            let peer = try peer(for: order)
+            let peer = try peer(for: outgoing)
             let endpoint = CallEndpoint(id, observer, on: peer, of: self)
             endpoints[id] = endpoint
             if peer == nil {
-                endpoint.call(order, localEndpoint(for: order), at: loop.now)
+                endpoint.call(outgoing, localEndpoint(for: outgoing), at: loop.now)
             } else {
-                endpoint.call(order, at: loop.now)
+                endpoint.call(outgoing, at: loop.now)
             }
         } catch {
             counts.fail(error)
@@ -46,11 +46,11 @@ final class NodeCalls {
     }
 
     /// Returns the lane to the member of a call; `nil` if that is this node.
-    private func peer(for order: CallOrder) throws(CallFailure) -> PeerLane? {
-        let bytes = order.method.utf8.count
+    private func peer(for outgoing: OutgoingCall) throws(CallFailure) -> PeerLane? {
+        let bytes = outgoing.method.utf8.count
         let limit = LaneLimits.methodBytes
         guard (1...limit).contains(bytes) else { throw .tooLarge(bytes: bytes, limit: limit) }
-        let name = MemberName(order.member)
+        let name = MemberName(outgoing.member)
         guard let member = node.members[name] else { throw .unknownMember }
         if member.name == node.name { return nil }
         guard node.isAddressable(member) else { throw .memberNotAlive }
@@ -72,7 +72,7 @@ final class NodeCalls {
             budget: call.budget,
             handle: CallHandle(id, on: loop.remote)
         )
-        // The large grants of a gateway are for what it proxies.
+        // The large grants of pingd are for what it proxies.
         let isPlain: Bool = node.delegate?.proxyMethods.contains(call.method) != true
         let isSurplus: Bool = isPlain && peer.plainCalls >= LanePool.settings.grants.calls
         let observer: CallObserver = isSurplus ? Self.refuse(incoming) : observer(for: incoming)
@@ -83,14 +83,14 @@ final class NodeCalls {
     }
 
     /// Creates the other end of a call that this node makes to itself.
-    private func localEndpoint(for order: CallOrder) -> CallEndpoint {
+    private func localEndpoint(for outgoing: OutgoingCall) -> CallEndpoint {
         let id = nextIncoming()
         let incoming = IncomingCall(
-            caller: order.member,
-            method: order.method,
-            body: order.body,
-            isStreamed: order.isStreamed,
-            budget: order.timeout,
+            caller: outgoing.member,
+            method: outgoing.method,
+            body: outgoing.body,
+            isStreamed: outgoing.isStreamed,
+            budget: outgoing.timeout,
             handle: CallHandle(id, on: loop.remote)
         )
         let endpoint = CallEndpoint(id, observer(for: incoming), on: nil, of: self)

@@ -35,7 +35,7 @@ final class LinkMeter {
     /// The records, with the present state of the lanes.
     var current: [String: LinkRecord] {
         var current = records
-        for (name, since) in node.lanes.figures.values.flatMap(\.waitingSince) {
+        for (name, since) in node.lanes.statistics.values.flatMap(\.waitingSince) {
             current[name.text, default: LinkRecord()].waitingSince = since
         }
         return current

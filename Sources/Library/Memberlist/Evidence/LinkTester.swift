@@ -11,89 +11,95 @@ import Wire
 extension Node {
     /// Tries the link to one member.
     ///
-    /// A member is tried once at a time: a second request gets the result of the running trial.
+    /// A member is tried once at a time: a second request gets the result of the running link test.
     ///
     /// - Parameters:
     ///   - name: the member, which may be dead.
     ///   - address: its `ip:port`.
     ///   - size: how much to send.
-    /// - Returns: `nil` if too many trials run, or if the node has stopped.
-    package func tryLink(to name: String, at address: String, _ size: TrialSize) async -> LinkTrial?
+    /// - Returns: `nil` if too many link tests run, or if the node has stopped.
+    package func tryLink(to name: String, at address: String, _ size: LinkTestSize) async
+        -> LinkTest?
     {
         await answer(ifStopped: nil) { $0.tester.start(MemberName(name), at: address, size, $1) }
     }
 }
 
-/// The trials that run on a node's thread.
+/// The link tests that run on a node's thread.
 final class LinkTester {
-    /// Trials at once; each has two connections.
+    /// Link tests at once; each has two connections.
     private static let limit: Int = 2 * DoctorRun.targetLimit
 
     private unowned let node: NodeLoop
-    private var trials: [MemberName: RunningTrial] = [:]
-    private var byEndpoint: [Endpoint: RunningTrial] = [:]
-    private var bySequenceNumber: [SequenceNumber: RunningTrial] = [:]
+    private var linkTests: [MemberName: RunningLinkTest] = [:]
+    private var byEndpoint: [Endpoint: RunningLinkTest] = [:]
+    private var bySequenceNumber: [SequenceNumber: RunningLinkTest] = [:]
     /// Random, so that neither the node nor a tunnel compresses it.
     private var padding: [UInt8] = []
 
     init(_ node: NodeLoop) { self.node = node }
 
-    var isRunning: Bool { !trials.isEmpty }
+    var isRunning: Bool { !linkTests.isEmpty }
 
     func start(
         _ name: MemberName,
         at address: String,
-        _ size: TrialSize,
-        _ answer: Promise<LinkTrial?>
+        _ size: LinkTestSize,
+        _ answer: Promise<LinkTest?>
     ) {
-        if let running = trials[name] { return running.add(answer) }
-        guard trials.count < Self.limit,
+        if let running = linkTests[name] { return running.add(answer) }
+        guard linkTests.count < Self.limit,
             let literal = try? JoinAddress(address, defaultPort: 0).literal, literal.port != 0
         else { return answer.fulfil(nil) }
         if padding.isEmpty {
             var random = SplitMix64(seed: 0)
-            padding = (0..<TrialSize.bulkBytes).map { _ in UInt8(truncatingIfNeeded: random.next())
+            padding = (0..<LinkTestSize.bulkBytes).map { _ in
+                UInt8(truncatingIfNeeded: random.next())
             }
         }
         node.zones.given(literal)
-        let trial = RunningTrial(of: name, at: literal, size, padding: padding, on: node)
-        trial.add(answer)
-        trials[name] = trial
-        byEndpoint[trial.endpoint.unmapped] = trial
-        trial.start()
+        let linkTest = RunningLinkTest(of: name, at: literal, size, padding: padding, on: node)
+        linkTest.add(answer)
+        linkTests[name] = linkTest
+        byEndpoint[linkTest.endpoint.unmapped] = linkTest
+        linkTest.start()
     }
 
-    func shutDown() { for trial in Array(trials.values) { trial.abandon() } }
+    func shutDown() { for linkTest in Array(linkTests.values) { linkTest.abandon() } }
 
     /// Notes a readable packet, whatever it says.
     func hear(from source: Endpoint) { byEndpoint[source.unmapped]?.hear() }
 
-    /// Returns whether the ack belongs to a trial.
+    /// Returns whether the ack belongs to a link test.
     func take(_ ack: Ack) -> Bool {
-        guard let trial = bySequenceNumber.removeValue(forKey: ack.sequenceNumber) else {
+        guard let linkTest = bySequenceNumber.removeValue(forKey: ack.sequenceNumber) else {
             return false
         }
-        trial.answered(ack.sequenceNumber)
+        linkTest.answered(ack.sequenceNumber)
         return true
     }
 
-    fileprivate func expect(_ number: SequenceNumber, for trial: RunningTrial) {
-        bySequenceNumber[number] = trial
+    fileprivate func expect(_ number: SequenceNumber, for linkTest: RunningLinkTest) {
+        bySequenceNumber[number] = linkTest
     }
 
-    fileprivate func remove(_ trial: RunningTrial, unanswered: some Sequence<SequenceNumber>) {
+    fileprivate func remove(_ linkTest: RunningLinkTest, unanswered: some Sequence<SequenceNumber>)
+    {
         for number in unanswered { bySequenceNumber[number] = nil }
-        trials[trial.name] = nil
-        if byEndpoint[trial.endpoint.unmapped] === trial {
-            byEndpoint[trial.endpoint.unmapped] = nil
+        linkTests[linkTest.name] = nil
+        if byEndpoint[linkTest.endpoint.unmapped] === linkTest {
+            byEndpoint[linkTest.endpoint.unmapped] = nil
         }
-        if trials.isEmpty { (trials, byEndpoint, bySequenceNumber, padding) = ([:], [:], [:], []) }
+        if linkTests.isEmpty {
+            (linkTests, byEndpoint, bySequenceNumber, padding) = ([:], [:], [:], [])
+        }
     }
 }
 
-/// One trial: pings over UDP, small and large, and two pings over TCP (docs/operate/findings.md).
-private final class RunningTrial {
-    /// Requests that may wait for one trial.
+/// One link test: pings over UDP, small and large, and two pings over TCP
+/// (docs/operate/findings.md).
+private final class RunningLinkTest {
+    /// Requests that may wait for one link test.
     private static let waiterLimit: Int = 256
     /// Bytes that the field of the padding needs beside its contents.
     private static let paddingOverhead: Int = 2
@@ -104,13 +110,13 @@ private final class RunningTrial {
     let endpoint: Endpoint
     private unowned let node: NodeLoop
     private let address: SocketAddress
-    private let size: TrialSize
+    private let size: LinkTestSize
     private let padding: [UInt8]
     private let startedAt: Instant
-    private var result = LinkTrial()
+    private var result = LinkTest()
     private var unanswered: [SequenceNumber: (sentAt: Instant, isLarge: Bool)] = [:]
     private var streams: [Bool: OutboundStream] = [:]
-    private var waiters: [Promise<LinkTrial?>] = []
+    private var waiters: [Promise<LinkTest?>] = []
     private var timer: TimerID?
     private var lateConnections: Int = 0
     private var isOver: Bool = false
@@ -118,7 +124,7 @@ private final class RunningTrial {
     init(
         of name: MemberName,
         at address: SocketAddress,
-        _ size: TrialSize,
+        _ size: LinkTestSize,
         padding: [UInt8],
         on node: NodeLoop
     ) {
@@ -131,7 +137,7 @@ private final class RunningTrial {
         startedAt = node.loop.now
     }
 
-    func add(_ waiter: Promise<LinkTrial?>) {
+    func add(_ waiter: Promise<LinkTest?>) {
         if waiters.count < Self.waiterLimit { waiters.append(waiter) } else { waiter.fulfil(nil) }
     }
 

@@ -22,7 +22,7 @@ struct JoinListRecord {
             host?.port = 0
             let isLocal: Bool = host.map { $0.isLoopback || ownAddresses.contains($0) } ?? false
             self =
-                isLocal && JoinObstacle(failure) == .vacant
+                isLocal && JoinFailureKind(failure) == .vacant
                 ? .vacant : .unanswered(String(failure.sentence.prefix(200)))
         }
     }

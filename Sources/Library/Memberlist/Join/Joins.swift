@@ -5,6 +5,7 @@ import Logging
 import MemberAddresses
 import Membership
 import Reactor
+import TextForms
 import Wire
 
 /// Joins the cluster (protocol §13.1, §15.2): looks up host names on the resolver's thread, and
@@ -203,13 +204,24 @@ final class Joins {
             attempt.succeed(address)
             node.publishIfChanged()
         case .failure(let failure):
-            let parts: [String?] = [failure.sentence, node.delegate == nil ? nil : advice]
-            let reason: String = parts.compactMap { $0 }.joined(separator: "; ")
-            attempt.fail(address, reason, JoinObstacle(failure))
+            let reason: String = reason(for: failure, of: dial, node.delegate == nil ? nil : advice)
+            attempt.fail(address, reason, JoinFailureKind(failure))
             contact = .init(failure, at: dial.endpoint, ownAddresses: attempt.ownAddresses)
         }
         record.note(contact, at: dial.endpoint, of: address)
         attempt.finishStep()
+    }
+
+    private func reason(for failure: StreamFailure, of dial: Dial, _ advice: String?) -> String {
+        var parts: [String?] = [failure.sentence, advice]
+        switch failure {
+        // The advice is certain here, and the versions mean little to an operator.
+        case .mergeRefused: parts.reverse()
+        case .dial where HostPort(typed: dial.address[...]).port == nil:
+            parts.append("without a port, this node's own is tried: \(dial.endpoint.port)")
+        default: break
+        }
+        return parts.compactMap { $0 }.joined(separator: "; ")
     }
 
     /// The node has reached another member, by its own join or by the other's.
@@ -247,7 +259,7 @@ final class Joins {
             node.logger.info("joined the cluster", metadata: ["contacted": "\(report.contacted)"])
             return
         }
-        node.readiness.isRefused = attempt.obstacles.values.contains { $0.contains(.refused) }
+        node.readiness.isRefused = attempt.failureReasons.values.contains { $0.contains(.refused) }
         if !node.readiness.isFirst, isFirst(after: attempt) {
             node.readiness.isFirst = true
             node.logger.info(
@@ -256,11 +268,13 @@ final class Joins {
         }
         let reasons = report.failures.map { "\($0.address): \($0.reason)" }
         // That one address leads to this node explains nothing, if there are others.
-        let others = report.failures.filter { attempt.obstacles[$0.address] != [.thisNode] }
+        let others = report.failures.filter { attempt.failureReasons[$0.address] != [.thisNode] }
         node.readiness.joinFailures = others.prefix(Self.shownFailures).map {
             "\($0.address): \($0.reason)"
         }
-        node.readiness.isIncompatible = attempt.obstacles.values.joined().contains(.incompatible)
+        node.readiness.isIncompatible = attempt.failureReasons.values.joined().contains(
+            .incompatible
+        )
         // At the longest pause the line would fill the log with one repetition a minute.
         node.logger.log(
             level: pause < Self.longestPause ? .info : .debug,
@@ -281,7 +295,7 @@ final class Joins {
     /// before a restart may be cut off from them: it is the first only if nothing listens at the
     /// other addresses, or their names are unknown.
     private func isFirst(after attempt: JoinAttempt) -> Bool {
-        let met = Set(node.settings.join.flatMap { attempt.obstacles[$0] ?? [] })
+        let met = Set(node.settings.join.flatMap { attempt.failureReasons[$0] ?? [] })
         return met.contains(.thisNode) && !met.contains(.refused)
             && (formerMembers.isEmpty || met.isDisjoint(with: [.unknown, .incompatible]))
     }

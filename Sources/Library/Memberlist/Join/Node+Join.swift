@@ -96,7 +96,7 @@ package struct JoinOutcome: Sendable, Equatable {
 }
 
 /// Why an address was not joined, as far as it matters to the first node of a cluster.
-enum JoinObstacle {
+enum JoinFailureKind {
     /// The address leads to this node itself.
     case thisNode
     /// No node is there: nothing listens, or the name has no address.
@@ -123,7 +123,7 @@ enum JoinObstacle {
 final class JoinAttempt {
     private(set) var report = JoinReport()
     /// The obstacles that each address of the list has met.
-    private(set) var obstacles: [String: Set<JoinObstacle>] = [:]
+    private(set) var failureReasons: [String: Set<JoinFailureKind>] = [:]
     /// The addresses of this machine, with port 0.
     private(set) lazy var ownAddresses = Set(InterfaceAddress.all().map(\.address))
     /// How often each address of the list was contacted.
@@ -171,8 +171,8 @@ final class JoinAttempt {
         contacts[address, default: 0] += 1
     }
 
-    func fail(_ address: String, _ reason: String, _ obstacle: JoinObstacle = .unknown) {
-        obstacles[address, default: []].insert(obstacle)
+    func fail(_ address: String, _ reason: String, _ failureReason: JoinFailureKind = .unknown) {
+        failureReasons[address, default: []].insert(failureReason)
         report.failures.append(JoinReport.Failure(address: address, reason: reason))
     }
 

@@ -27,7 +27,7 @@ final class LanePool {
         settings.queueFrames = 32_768
         return settings
     }()
-    /// A gateway has a call for each stream that it relays.
+    /// pingd has a call for each stream that it relays.
     private static let gatewaySettings: LaneSettings = {
         var settings: LaneSettings = LanePool.settings
         settings.grants.calls = 65_535

@@ -41,7 +41,7 @@ extension NodeLoop {
     func publishActivityPeriodically() {
         loop.schedule(at: loop.now + NodeActivity.interval) { [weak self] in
             guard let self else { return }
-            lanes.collectFigures { $0.publishActivity() }
+            lanes.collectStatistics { $0.publishActivity() }
             publishActivityPeriodically()
         }
     }

@@ -233,7 +233,7 @@ struct MessageCounts {
     }
 }
 
-/// Counts the gateway's durable messages, which travel as calls, among the messages of lanes.
+/// Counts pingd's durable messages, which travel as calls, among the messages of lanes.
 extension Node {
     package func countDurable(sent copies: Int, bytes: Int) {
         threads.remotes[0].postToLanes { $0.sender.count(sent: copies, bytes: bytes, by: .lane) }

@@ -102,7 +102,7 @@ extension NodeLoop {
         guard let swiftMetrics else { return }
         swiftMetrics.publish(self)
         loop.schedule(at: loop.now + SwiftMetricsOutput.interval) { [weak self] in
-            self?.lanes.collectFigures { $0.publishMetricsPeriodically() }
+            self?.lanes.collectStatistics { $0.publishMetricsPeriodically() }
         }
     }
 }

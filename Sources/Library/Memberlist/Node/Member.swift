@@ -65,7 +65,7 @@ public struct Member: Sendable, Equatable {
     public let sinceUnixMilliseconds: Int64
     /// Until when a member that has crashed may be restarting.
     var awaitedUntil: Instant?
-    /// Whether a member that is listed as left had crashed; only the gateway's roster sets this.
+    /// Whether a member that is listed as left had crashed; only pingd's roster sets this.
     package var hasCrashed: Bool = false
 
     /// Whether messages and calls that name the member are taken now.

@@ -81,7 +81,9 @@ extension NodeLoop {
                 return answer.fulfil(.failure(.queueFull(limit: StreamSends.waitingLimit)))
             }
             if !byPacket.isEmpty {
-                threads.send(SendOrder(to: .named(byPacket), payload: payload, reliable: false)) {
+                threads.send(
+                    MessageRequest(to: .named(byPacket), payload: payload, reliable: false)
+                ) {
                     _ in
                 }
             }

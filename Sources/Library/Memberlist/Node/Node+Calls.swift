@@ -36,8 +36,8 @@ extension Node {
         timeout: Duration = .seconds(10),
         replyLimit: Int = 1 << 20
     ) async throws(CallError) -> [UInt8] {
-        let order = CallOrder(member, method, body: body, timeout: timeout)
-        return try await order.reply(atMost: replyLimit, by: self.call)
+        let outgoing = OutgoingCall(member, method, body: body, timeout: timeout)
+        return try await outgoing.reply(atMost: replyLimit, by: self.call)
     }
 
     /// Calls a method of a member with a body, a reply, or both, of any length.
@@ -72,10 +72,10 @@ extension Node {
         reply: (CallBody) async throws -> Value
     ) async throws -> Value {
         guard !Task.isCancelled else { throw CallError.cancelled }
-        let order = CallOrder(member, method, body: [], isStreamed: true, timeout: timeout)
-        let (id, handle) = nextCall(to: order.member)
+        let outgoing = OutgoingCall(member, method, body: [], isStreamed: true, timeout: timeout)
+        let (id, handle) = nextCall(to: outgoing.member)
         let call = ClientCall(handle, to: member)
-        start(id, order) { call.receive($0) }
+        start(id, outgoing) { call.receive($0) }
         return try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { await call.write(body) }
             defer {
@@ -176,13 +176,13 @@ extension Node {
     /// Calls a method of a member.
     ///
     /// `listener` receives the call's events on the member's traffic thread; it must not block.
-    package func call(_ order: CallOrder, _ listener: @escaping CallListener) -> CallHandle {
-        let (id, handle) = nextCall(to: order.member)
-        start(id, order, listener)
+    package func call(_ outgoing: OutgoingCall, _ listener: @escaping CallListener) -> CallHandle {
+        let (id, handle) = nextCall(to: outgoing.member)
+        start(id, outgoing, listener)
         return handle
     }
 
-    /// The traffic threads, which a gateway shares for its own sockets; nothing on them may block.
+    /// The traffic threads, which pingd shares for its own sockets; nothing on them may block.
     package var loops: [LoopRemote] { threads.remotes }
 
     /// The ID and the handle of a new call, for `start(_:_:_:)`.
@@ -191,11 +191,11 @@ extension Node {
         return (id, CallHandle(id, on: threads.remote(of: member)))
     }
 
-    private func start(_ id: CallID, _ order: CallOrder, _ listener: @escaping CallListener) {
+    private func start(_ id: CallID, _ outgoing: OutgoingCall, _ listener: @escaping CallListener) {
         let observer = CallObserver(listener)
         // Without `postToLanes`, which would need a second closure for each call.
-        threads.remote(of: order.member).post {
-            ($0.resident as? LaneLoop)?.calls.call(id, order, observer)
+        threads.remote(of: outgoing.member).post {
+            ($0.resident as? LaneLoop)?.calls.call(id, outgoing, observer)
         }
     }
 }

@@ -278,7 +278,7 @@ extension Node {
     package func report(completion: @escaping @Sendable (NodeReport?) -> Void) {
         let answer = Promise(ifNodeEnds: nil, completion)
         post { node in
-            node.lanes.collectFigures { node in
+            node.lanes.collectStatistics { node in
                 node.swiftMetrics?.publish(node)
                 answer.fulfil(node.report)
             }

@@ -4,7 +4,7 @@ package import Messaging
 import Reactor
 package import Serf
 
-/// The program around a node, as the node sees it; the gateway is one.
+/// The program around a node, as the node sees it; pingd is one.
 ///
 /// The node gets its delegate at the start, so the delegate misses nothing. No method may block.
 ///

@@ -137,11 +137,11 @@ final class BatchQueue {
         let position = next
         next += 1
         activity = .sendingAlone
-        var order = SendOrder(to: message.recipients, payload: message.payload)
-        order.timeout = deadline - node.loop.now
-        order.topic = message.topic?.name
-        order.isOrdered = true
-        node.sender.start(order, to: [recipient]) { [self] deliveries in
+        var outgoing = MessageRequest(to: message.recipients, payload: message.payload)
+        outgoing.timeout = deadline - node.loop.now
+        outgoing.topic = message.topic?.name
+        outgoing.isOrdered = true
+        node.sender.start(outgoing, to: [recipient]) { [self] deliveries in
             activity = .idle
             if let failure = deliveries[0].failure {
                 failures[position] = delivery(position, .failed, failure, by: recipient.path)

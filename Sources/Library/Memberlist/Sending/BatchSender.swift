@@ -22,17 +22,17 @@ final class BatchSender {
 
     /// Sends a batch, and calls `completion` once, on any traffic thread, perhaps at once.
     func send(
-        _ order: BatchOrder,
+        _ outgoing: MessageBatch,
         _ completion: @escaping @Sendable (Result<BatchResult, BatchError>) -> Void
     ) {
-        guard order.claim?.take() ?? true else { return completion(.failure(.cancelled)) }
+        guard outgoing.claim?.take() ?? true else { return completion(.failure(.cancelled)) }
         let (shares, copies): ([Share], Int)
         do throws(BatchError) {
-            (shares, copies) = try self.shares(of: order.messages)
+            (shares, copies) = try self.shares(of: outgoing.messages)
         } catch {
             return completion(.failure(error))
         }
-        let bytes: Int = order.messages.reduce(0) { $0 + $1.payload.count }
+        let bytes: Int = outgoing.messages.reduce(0) { $0 + $1.payload.count }
         let threads: TrafficThreads = node.threads
         guard threads.batchLoad.take(copies: copies, bytes: bytes) else {
             node.counters.drop("relay-overloaded")
@@ -45,23 +45,24 @@ final class BatchSender {
         let parts = Dictionary(grouping: shares) { threads.index(of: $0.member.name.text) }
         for (index, part) in parts {
             let answer = Promise<BatchResult?>(ifNodeEnds: nil) {
-                results.add($0 ?? Self.stopped(part, of: order))
+                results.add($0 ?? Self.stopped(part, of: outgoing))
             }
             guard index != node.index else {
-                start(order, part, answer)
+                start(outgoing, part, answer)
                 continue
             }
-            threads.remotes[index].postToLanes { $0.sender.batches.start(order, part, answer) }
+            threads.remotes[index].postToLanes { $0.sender.batches.start(outgoing, part, answer) }
         }
     }
 
-    private func start(_ order: BatchOrder, _ shares: [Share], _ answer: Promise<BatchResult?>) {
+    private func start(_ outgoing: MessageBatch, _ shares: [Share], _ answer: Promise<BatchResult?>)
+    {
         let queues: [BatchQueue] = shares.map { share in
             let queue = BatchQueue(for: share.member, on: node)
             for range in share.messages { queue.append(range) }
             return queue
         }
-        let batch = OutgoingBatch(order, queues, on: node.loop)
+        let batch = OutgoingBatch(outgoing, queues, on: node.loop)
         let slot: Int = batches.insert(batch)
         batch.start { [self] result in
             batches.remove(at: slot)
@@ -70,10 +71,10 @@ final class BatchSender {
     }
 
     /// The result of copies whose thread has ended before it came to them.
-    private static func stopped(_ shares: [Share], of order: BatchOrder) -> BatchResult {
+    private static func stopped(_ shares: [Share], of outgoing: MessageBatch) -> BatchResult {
         let copies: [BatchResult.Incomplete] = shares.flatMap { share in
             share.messages.joined().map { index in
-                let bytes: Int = order.messages[index].payload.count
+                let bytes: Int = outgoing.messages[index].payload.count
                 return .init(index: index, delivery: .stopped(to: share.member, bytes: bytes))
             }
         }
@@ -121,8 +122,8 @@ final class BatchSender {
                     throw .invalidMessage(index: index, error)
                 }
                 copies += targets.count
-                guard copies <= BatchOrder.copyLimit else {
-                    throw .tooManyCopies(limit: BatchOrder.copyLimit)
+                guard copies <= MessageBatch.copyLimit else {
+                    throw .tooManyCopies(limit: MessageBatch.copyLimit)
                 }
                 index += 1
             } while index < messages.count && recipients.isSpelled(like: messages[index].recipients)
@@ -137,7 +138,7 @@ final class BatchLoad: Sendable {
     /// Batches in progress; a further one is refused.
     private static let batchLimit: Int = 4_096
     /// Copies of all batches in progress; a batch beyond is refused.
-    private static let copyLimit: Int = 4 * BatchOrder.copyLimit
+    private static let copyLimit: Int = 4 * MessageBatch.copyLimit
     /// Bytes of their payloads; a batch beyond is refused, unless it is the only one.
     private static let byteLimit: Int = 64 << 20
 
@@ -213,11 +214,11 @@ final class OutgoingBatch: DeadlineHandler {
     private var completion: ((BatchResult) -> Void)?
     private var timer: TimerID?
 
-    init(_ order: BatchOrder, _ queues: [BatchQueue], on loop: EventLoop) {
-        messages = order.messages
-        confirm = order.confirm
+    init(_ outgoing: MessageBatch, _ queues: [BatchQueue], on loop: EventLoop) {
+        messages = outgoing.messages
+        confirm = outgoing.confirm
         startedAt = loop.now
-        deadline = loop.now + order.timeout
+        deadline = loop.now + outgoing.timeout
         self.queues = queues
         self.loop = loop
         openQueues = queues.count

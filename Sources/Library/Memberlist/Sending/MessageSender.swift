@@ -34,42 +34,46 @@ final class MessageSender {
 
     /// Sends one message, and calls `completion` once, on any traffic thread, perhaps at once.
     func send(
-        _ order: SendOrder,
+        _ outgoing: MessageRequest,
         _ completion: @escaping @Sendable (Result<[Delivery], SendError>) -> Void
     ) {
-        guard order.claim?.take() ?? true else { return completion(.failure(.cancelled)) }
+        guard outgoing.claim?.take() ?? true else { return completion(.failure(.cancelled)) }
         let members: [Membership.Member]
         do throws(SendError) {
-            try checkSize(of: order.payload, reliable: order.reliable, hasTopic: order.topic != nil)
-            members = try self.members(of: order.recipients)
+            try checkSize(
+                of: outgoing.payload,
+                reliable: outgoing.reliable,
+                hasTopic: outgoing.topic != nil
+            )
+            members = try self.members(of: outgoing.recipients)
         } catch {
             return completion(.failure(error))
         }
         guard members.allSatisfy({ node.owns($0.name) }) else {
-            return SplitMessage.send(order, to: members, by: node.threads) {
+            return SplitMessage.send(outgoing, to: members, by: node.threads) {
                 completion(.success($0))
             }
         }
-        let recipients: [OutgoingMessage.Recipient] = recipients(members, of: order)
-        guard hasRoom(for: recipients, bytes: order.payload.count) else {
+        let recipients: [OutgoingMessage.Recipient] = recipients(members, of: outgoing)
+        guard hasRoom(for: recipients, bytes: outgoing.payload.count) else {
             node.counters.drop("relay-overloaded")
             return completion(.failure(.overloaded))
         }
-        start(order, to: recipients) { completion(.success($0)) }
+        start(outgoing, to: recipients) { completion(.success($0)) }
     }
 
     /// Sends this thread's copies of a message that was checked; without room, they fail.
     func send(
-        _ order: SendOrder,
+        _ outgoing: MessageRequest,
         to members: [Membership.Member],
         _ completion: @escaping ([Delivery]) -> Void
     ) {
-        let recipients: [OutgoingMessage.Recipient] = recipients(members, of: order)
-        guard !hasRoom(for: recipients, bytes: order.payload.count) else {
-            return start(order, to: recipients, completion)
+        let recipients: [OutgoingMessage.Recipient] = recipients(members, of: outgoing)
+        guard !hasRoom(for: recipients, bytes: outgoing.payload.count) else {
+            return start(outgoing, to: recipients, completion)
         }
         node.counters.drop("message-overloaded")
-        let message = OutgoingMessage(order, to: recipients, on: node, completion)
+        let message = OutgoingMessage(outgoing, to: recipients, on: node, completion)
         for index in recipients.indices {
             MessageCopy(message: message, index: index).update(.failed, .overloaded)
         }
@@ -91,12 +95,12 @@ final class MessageSender {
 
     /// Hands each copy of a message that was checked to its path.
     func start(
-        _ order: SendOrder,
+        _ outgoing: MessageRequest,
         to recipients: [OutgoingMessage.Recipient],
         _ completion: @escaping ([Delivery]) -> Void
     ) {
-        let message = OutgoingMessage(order, to: recipients, on: node, completion)
-        lazy var packet = Message.user(order.payload).encoded()
+        let message = OutgoingMessage(outgoing, to: recipients, on: node, completion)
+        lazy var packet = Message.user(outgoing.payload).encoded()
         for (index, recipient) in recipients.enumerated() {
             let copy = MessageCopy(message: message, index: index)
             switch recipient.path {
@@ -104,8 +108,8 @@ final class MessageSender {
             case .stream: streams.queue(copy)
             case .packet: send(packet, as: copy)
             case .local:
-                let topic: MessageTopic? = order.topic.map(MessageTopic.init(checked:))
-                let own: ReceivedMessage = local.message(order.payload, topic: topic)
+                let topic: MessageTopic? = outgoing.topic.map(MessageTopic.init(checked:))
+                let own: ReceivedMessage = local.message(outgoing.payload, topic: topic)
                 let (status, failure) = local.deliver([own]) { copy.update($0, $1) }
                 copy.update(status, failure)
             }
@@ -205,13 +209,13 @@ final class MessageSender {
     /// Returns how many get no copy for lack of room.
     func broadcast(_ payload: [UInt8], to members: [Membership.Member]) -> Int {
         let own: [Membership.Member] = members.filter { node.owns($0.name) }
-        var order = SendOrder(to: .everyoneElse, payload: payload)
-        order.timeout = Self.broadcastTimeout
-        let recipients: [OutgoingMessage.Recipient] = recipients(own, of: order)
+        var outgoing = MessageRequest(to: .everyoneElse, payload: payload)
+        outgoing.timeout = Self.broadcastTimeout
+        let recipients: [OutgoingMessage.Recipient] = recipients(own, of: outgoing)
         guard own.allSatisfy({ node.lanes.hasRoom(payload.count, for: $0.name) }),
             hasRoom(for: recipients, bytes: payload.count)
         else { return own.count }
-        start(order, to: recipients) { _ in }
+        start(outgoing, to: recipients) { _ in }
         return 0
     }
 
@@ -220,10 +224,10 @@ final class MessageSender {
 
     // MARK: Recipients
 
-    private func recipients(_ members: [Membership.Member], of order: SendOrder)
+    private func recipients(_ members: [Membership.Member], of outgoing: MessageRequest)
         -> [OutgoingMessage.Recipient]
     {
-        members.map { recipient($0, bytes: order.payload.count, reliable: order.reliable) }
+        members.map { recipient($0, bytes: outgoing.payload.count, reliable: outgoing.reliable) }
     }
 
     private func members(of recipients: Recipients) throws(SendError) -> [Membership.Member] {

@@ -24,27 +24,28 @@ extension Node {
         confirm: Confirmation = .sent,
         timeout: Duration = .seconds(10)
     ) async throws(BatchError) -> BatchResult {
-        let order = BatchOrder(messages: batch, confirm: confirm, timeout: timeout)
+        let outgoing = MessageBatch(messages: batch, confirm: confirm, timeout: timeout)
         let result: Result<BatchResult, BatchError> = await Promise.wait(
             ifNodeEnds: .failure(.stopped),
             ifCancelled: .failure(.cancelled)
-        ) { post(order, $0) }
+        ) { post(outgoing, $0) }
         return try result.get()
     }
 
     /// Sends a batch, and waits for its result also in a cancelled task.
-    package func send(_ order: BatchOrder) async -> Result<BatchResult, BatchError> {
+    package func send(_ outgoing: MessageBatch) async -> Result<BatchResult, BatchError> {
         await withCheckedContinuation { continuation in
             post(
-                order,
+                outgoing,
                 Promise(ifNodeEnds: .failure(.stopped)) { continuation.resume(returning: $0) }
             )
         }
     }
 
-    private func post(_ order: BatchOrder, _ answer: Promise<Result<BatchResult, BatchError>>) {
-        threads.remote(of: order.messages.first?.recipients).postToLanes { node in
-            node.sender.batches.send(order) { answer.fulfil($0) }
+    private func post(_ outgoing: MessageBatch, _ answer: Promise<Result<BatchResult, BatchError>>)
+    {
+        threads.remote(of: outgoing.messages.first?.recipients).postToLanes { node in
+            node.sender.batches.send(outgoing) { answer.fulfil($0) }
         }
     }
 }
@@ -78,7 +79,7 @@ public struct BatchMessage: Sendable, Equatable {
 }
 
 /// A batch to send, with its options.
-package struct BatchOrder: Sendable {
+package struct MessageBatch: Sendable {
     /// Copies of one batch.
     package static let copyLimit: Int = 100_000
 

@@ -32,14 +32,14 @@ extension Node {
         confirm: Confirmation = .sent,
         timeout: Duration = .seconds(10)
     ) async throws(SendError) -> [Delivery] {
-        var order = SendOrder(
+        var outgoing = MessageRequest(
             to: recipients,
             payload: payload,
             reliable: reliable,
             timeout: timeout
         )
-        order.confirm = confirm
-        return try await deliveries(of: order)
+        outgoing.confirm = confirm
+        return try await deliveries(of: outgoing)
     }
 
     /// Sends one message with a topic, like ``send(_:to:reliable:confirm:timeout:)``.
@@ -56,17 +56,17 @@ extension Node {
         confirm: Confirmation = .sent,
         timeout: Duration = .seconds(10)
     ) async throws(SendError) -> [Delivery] {
-        var order = SendOrder(to: recipients, payload: payload, timeout: timeout)
-        order.topic = topic.name
-        order.confirm = confirm
-        return try await deliveries(of: order)
+        var outgoing = MessageRequest(to: recipients, payload: payload, timeout: timeout)
+        outgoing.topic = topic.name
+        outgoing.confirm = confirm
+        return try await deliveries(of: outgoing)
     }
 
-    private func deliveries(of order: SendOrder) async throws(SendError) -> [Delivery] {
+    private func deliveries(of outgoing: MessageRequest) async throws(SendError) -> [Delivery] {
         let result: Result<[Delivery], SendError> = await Promise.wait(
             ifNodeEnds: .failure(.stopped),
             ifCancelled: .failure(.cancelled)
-        ) { answer in threads.send(order) { answer.fulfil($0) } }
+        ) { answer in threads.send(outgoing) { answer.fulfil($0) } }
         return try result.get()
     }
 
@@ -74,15 +74,15 @@ extension Node {
     ///
     /// Calls `completion` once, on a traffic thread; it must not block.
     package func send(
-        _ order: SendOrder,
+        _ outgoing: MessageRequest,
         completion: @escaping @Sendable (Result<[Delivery], SendError>) -> Void
     ) {
-        threads.send(order, completion: completion)
+        threads.send(outgoing, completion: completion)
     }
 }
 
 /// A message to send, with its recipients and options.
-package struct SendOrder: Sendable {
+package struct MessageRequest: Sendable {
     package var recipients: Recipients
     package var payload: [UInt8]
     /// A name that keeps the rule of `TopicName`; only with `reliable`.

@@ -42,7 +42,7 @@ final class OutgoingMessage: DeadlineHandler {
     let payload: [UInt8]
     let topic: String?
     let deadline: Instant
-    /// See `SendOrder.isOrdered`.
+    /// See `MessageRequest.isOrdered`.
     let isOrdered: Bool
     fileprivate(set) var recipients: [Recipient]
     /// How many copies must still progress before the sender gets its answer.
@@ -56,18 +56,18 @@ final class OutgoingMessage: DeadlineHandler {
     private unowned let node: LaneLoop
 
     init(
-        _ order: SendOrder,
+        _ outgoing: MessageRequest,
         to recipients: [Recipient],
         on node: LaneLoop,
         _ completion: @escaping ([Delivery]) -> Void
     ) {
         self.recipients = recipients
-        payload = order.payload
-        topic = order.topic
-        deadline = node.loop.now + order.timeout
-        isOrdered = order.isOrdered
-        confirm = order.confirm
-        progress = order.progress
+        payload = outgoing.payload
+        topic = outgoing.topic
+        deadline = node.loop.now + outgoing.timeout
+        isOrdered = outgoing.isOrdered
+        confirm = outgoing.confirm
+        progress = outgoing.progress
         incomplete = recipients.count
         self.completion = completion
         self.node = node
@@ -186,7 +186,7 @@ struct MessageCopy {
     }
 }
 
-/// The rules for the status of a copy, which the gateway's `DeliveryTracker` follows too.
+/// The rules for the status of a copy, which pingd's `DeliveryTracker` follows too.
 extension DeliveryStatus {
     /// Whether a copy can go from `former` to this status; `delivered` and `failed` are final.
     package func isLater(than former: DeliveryStatus) -> Bool {

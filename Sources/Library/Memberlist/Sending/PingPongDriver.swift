@@ -69,8 +69,8 @@ final class PingPongDriver {
                     let name = PrintableText.escaping(member.name.text)
                     lines += "send to \(name) msg: \(message)\n".utf8
                 }
-                let order = SendOrder(to: .everyoneElse, payload: payload)
-                node.sender.send(order) { [logger = node.logger] result in
+                let outgoing = MessageRequest(to: .everyoneElse, payload: payload)
+                node.sender.send(outgoing) { [logger = node.logger] result in
                     guard case .success(let deliveries) = result else { return }
                     for delivery in deliveries where delivery.failure != nil {
                         logger.info(

@@ -16,13 +16,13 @@ final class SplitMessage: Sendable {
     private let state: Mutex<State>
     private let progress: (@Sendable (Int, Delivery) -> Void)?
 
-    private init(_ state: State, _ order: SendOrder) {
+    private init(_ state: State, _ outgoing: MessageRequest) {
         self.state = Mutex(state)
-        progress = order.progress
+        progress = outgoing.progress
     }
 
     static func send(
-        _ order: SendOrder,
+        _ outgoing: MessageRequest,
         to members: [Membership.Member],
         by threads: TrafficThreads,
         _ completion: @escaping @Sendable ([Delivery]) -> Void
@@ -30,11 +30,11 @@ final class SplitMessage: Sendable {
         let parts = Dictionary(grouping: members.indices) {
             threads.index(of: members[$0].name.text)
         }
-        let stopped: [Delivery] = members.map { .stopped(to: $0, bytes: order.payload.count) }
+        let stopped: [Delivery] = members.map { .stopped(to: $0, bytes: outgoing.payload.count) }
         let state = State(deliveries: stopped, open: parts.count, completion: completion)
-        let message = SplitMessage(state, order)
+        let message = SplitMessage(state, outgoing)
         for (thread, indices) in parts {
-            var part: SendOrder = order
+            var part: MessageRequest = outgoing
             part.progress = { message.note($1, at: indices[$0]) }
             let answer = Promise<[Delivery]>(ifNodeEnds: []) { message.end($0, at: indices) }
             threads.remotes[thread].postToLanes { [part] node in

@@ -89,7 +89,7 @@ package enum SerfReply: Equatable, Sendable {
     case ended(silent: [String])
 }
 
-/// The same for the gateway; both return `nil` if the node does not speak Serf, or has shut down.
+/// The same for pingd; both return `nil` if the node does not speak Serf, or has shut down.
 extension Node {
     /// Runs `work` on the gossip thread; it must not block.
     package func withSerf<Value: Sendable>(

@@ -6,7 +6,7 @@ import Messaging
 import Reactor
 import Wire
 
-/// Tells the traffic threads what the gossip thread has learnt, and collects their figures.
+/// Tells the traffic threads what the gossip thread has learnt, and collects their statistics.
 ///
 /// A thread gets the member table before any news that depends on it, and news before the program
 /// does. So a message that the program sends after an event finds the state of that event.
@@ -14,8 +14,8 @@ final class LaneFeed {
     private unowned let node: NodeLoop
     let threads: TrafficThreads
     private var sentVersion: UInt64?
-    /// The figures of each thread, as of the last `collectFigures`.
-    var figures: [Int: LaneFigures] = [:]
+    /// The statistics of each thread, as of the last `collectStatistics`.
+    var statistics: [Int: LaneStatistics] = [:]
 
     init(_ node: NodeLoop, _ threads: TrafficThreads) {
         self.node = node
@@ -58,24 +58,26 @@ final class LaneFeed {
         }
     }
 
-    // MARK: Figures
+    // MARK: Statistics
 
-    /// Brings `figures` and the node's counters up to date, and then runs `work` on this thread.
-    func collectFigures(then work: @escaping @Sendable (NodeLoop) -> Void) {
+    /// Brings `statistics` and the node's counters up to date, and then runs `work` on this thread.
+    func collectStatistics(then work: @escaping @Sendable (NodeLoop) -> Void) {
         let gossip: LoopRemote = node.loop.remote
         threads.ask {
-            $0.reportFigures()
+            $0.reportStatistics()
         } then: { _ in
             gossip.postToNode(work)
         }
     }
 
-    func sum(of figure: (LaneFigures) -> Int) -> Int { figures.values.map(figure).reduce(0, +) }
+    func sum(of figure: (LaneStatistics) -> Int) -> Int {
+        statistics.values.map(figure).reduce(0, +)
+    }
 
     /// The sums of `LaneLoop.metrics`.
     var readings: Readings {
         var sum = Readings(LaneLoop.metrics, of: nil)
-        for part in figures.values {
+        for part in statistics.values {
             sum.counters.merge(part.readings.counters, uniquingKeysWith: +)
             sum.gauges.merge(part.readings.gauges, uniquingKeysWith: +)
         }

@@ -40,7 +40,7 @@ final class LaneLoop: TurnHandler {
     var members: MemberDirectory
     var zones: LinkZones
     private(set) var framing: Framing
-    /// What was counted since the last `reportFigures()`.
+    /// What was counted since the last `reportStatistics()`.
     var counters = NodeCounters()
 
     private(set) lazy var lanes = LanePool(self)
@@ -136,15 +136,15 @@ final class LaneLoop: TurnHandler {
         if message.topic == nil { pingPong?.receive(message.payload) }
     }
 
-    // MARK: Figures and the end
+    // MARK: Statistics and the end
 
     static let metrics: [Metric<LaneLoop>] =
         LanePool.metrics.map { $0.of { (node: LaneLoop) in node.lanes } }
         + CallCounts.metrics.map { $0.of { (node: LaneLoop) in node.calls.counts } }
 
-    /// Sends the gossip thread the present figures, and what was counted since the last time.
-    func reportFigures() {
-        let figures = LaneFigures(
+    /// Sends the gossip thread the present statistics, and what was counted since the last time.
+    func reportStatistics() {
+        let statistics = LaneStatistics(
             readings: Readings(Self.metrics, of: self),
             calls: calls.count,
             laneCopies: lanes.copiesUnderWay,
@@ -156,7 +156,7 @@ final class LaneLoop: TurnHandler {
         let counted: NodeCounters = exchange(&counters, with: NodeCounters())
         tellGossip { [index] node in
             node.counters.add(counted)
-            node.lanes.figures[index] = figures
+            node.lanes.statistics[index] = statistics
         }
     }
 
@@ -174,7 +174,7 @@ final class LaneLoop: TurnHandler {
 }
 
 /// The state of one traffic thread at one moment.
-struct LaneFigures: Sendable {
+struct LaneStatistics: Sendable {
     let readings: Readings
     let calls: Int
     let laneCopies: Int

@@ -62,11 +62,13 @@ final class TrafficThreads: Sendable {
     }
 
     func send(
-        _ order: SendOrder,
+        _ outgoing: MessageRequest,
         completion: @escaping @Sendable (Result<[Delivery], SendError>) -> Void
     ) {
         let answer = Promise(ifNodeEnds: .failure(.stopped), completion)
-        remote(of: order.recipients).postToLanes { $0.sender.send(order) { answer.fulfil($0) } }
+        remote(of: outgoing.recipients).postToLanes {
+            $0.sender.send(outgoing) { answer.fulfil($0) }
+        }
     }
 }
 

@@ -26,7 +26,7 @@ final class CallSource: WorkSource {
     private let work: ServedWork
     /// The path and query at which the next call is taken.
     private let target: String
-    private let client: GatewayClient
+    private let client: NodeClient
     private let session: CommandContext
     private var polling: Polling
     private var replies: [ReplyInFlight] = []
@@ -36,7 +36,7 @@ final class CallSource: WorkSource {
         _ work: ServedWork,
         _ names: [String],
         _ options: ServeOptions,
-        _ client: GatewayClient,
+        _ client: NodeClient,
         _ session: CommandContext
     ) {
         self.work = work

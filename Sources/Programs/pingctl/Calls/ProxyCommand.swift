@@ -6,7 +6,7 @@ import JSONText
 import Terminal
 
 /// `pingctl proxy`: any request to /proxy/{member}/{path}.
-struct ProxyCommand: GatewayCommand {
+struct ProxyCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "proxy",
         abstract: "Sends an HTTP request to a member's application, and prints the response.",
@@ -17,11 +17,11 @@ struct ProxyCommand: GatewayCommand {
             the time until the response begins.
 
             EXAMPLES
-              pingctl proxy node2 '/users?page=2'
-              pingctl proxy node2 /users -H Content-Type:application/json -d '{"id":7}'
-              pingctl proxy node2 /files/7 -X PUT -d @photo.jpg -i
-              tar c notes | pingctl proxy node2 /backup -d @-
-              pingctl proxy node2 /healthz --fail
+              pingctl proxy web2 '/users?page=2'
+              pingctl proxy web2 /users -H Content-Type:application/json -d '{"id":7}'
+              pingctl proxy web2 /files/7 -X PUT -d @photo.jpg -i
+              tar c notes | pingctl proxy web2 /backup -d @-
+              pingctl proxy web2 /healthz --fail
             """
     )
 
@@ -125,7 +125,7 @@ struct ProxyCommand: GatewayCommand {
     }
 
     /// Waits for the beginning of the answer, at most as long as `--timeout` says.
-    private func awaitHead(_ transfer: Transfer, _ client: GatewayClient) throws(PingctlError) {
+    private func awaitHead(_ transfer: Transfer, _ client: NodeClient) throws(PingctlError) {
         let deadline = ContinuousClock.now + client.timeout
         while !transfer.head.isComplete {
             if case .failure(let error) = transfer.outcome { throw error }
@@ -138,7 +138,7 @@ struct ProxyCommand: GatewayCommand {
     ///
     /// A node that hands an answer on adds its name to `Via`. A reverse proxy before the node adds
     /// its own name to refusals too, so that the node's name decides.
-    private func isOfApplication(_ transfer: Transfer, _ client: GatewayClient) -> Bool {
+    private func isOfApplication(_ transfer: Transfer, _ client: NodeClient) -> Bool {
         let hops = transfer.head.hops
         guard !hops.isEmpty, transfer.status >= 400,
             transfer.contentType == "application/problem+json",
@@ -150,7 +150,7 @@ struct ProxyCommand: GatewayCommand {
     /// Writes the answer as it comes; a terminal gets it escaped.
     private func write(
         _ transfer: Transfer,
-        _ client: GatewayClient,
+        _ client: NodeClient,
         _ console: Console
     ) throws(PingctlError) {
         var text = ForeignText()
@@ -171,7 +171,7 @@ struct ProxyCommand: GatewayCommand {
     /// Reads why the request did not reach the application.
     private func refusal(
         _ transfer: Transfer,
-        _ client: GatewayClient
+        _ client: NodeClient
     ) throws(PingctlError) -> PingctlError {
         let reply = try client.pool.finish(transfer)
         guard reply.body.isEmpty, reply.isJSON, reply.status >= 400 else {

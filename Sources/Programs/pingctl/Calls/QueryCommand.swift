@@ -99,10 +99,10 @@ struct AskQueryCommand: NodeCommand {
         guard 0...8 ~= relay ?? 0 else { throw ValidationError("--relay must be 0 to 8") }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let upload = Upload.bytes(try payload.bytes())
         guard format == .json else {
-            let request = node.request(target, uploading: upload, waiting: GatewayClient.grace)
+            let request = node.request(target, uploading: upload, waiting: NodeClient.grace)
             var follower = AnswerFollower(node, session)
             return try follower.follow(request)
         }
@@ -110,7 +110,7 @@ struct AskQueryCommand: NodeCommand {
             target,
             uploading: upload,
             for: QueryResultBody.self,
-            waiting: GatewayClient.grace
+            waiting: NodeClient.grace
         )
         session.write(json: answer.bytes)
         var outcome = QueryOutcome()
@@ -193,14 +193,14 @@ struct QueryOutcome {
 private struct AnswerFollower {
     private static let contentType = "application/x-ndjson"
 
-    private let node: GatewayClient
+    private let node: NodeClient
     private let session: CommandContext
     /// The beginning of a line whose end has not come.
     private var rest: [UInt8] = []
     private var outcome = QueryOutcome()
     private var hasEnded = false
 
-    init(_ node: GatewayClient, _ session: CommandContext) {
+    init(_ node: NodeClient, _ session: CommandContext) {
         self.node = node
         self.session = session
         node.pool.output = session.console

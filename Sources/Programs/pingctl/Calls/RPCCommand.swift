@@ -13,7 +13,7 @@ struct RPCCommand: ParsableCommand {
             call. So a program beside one node can call a program beside another.
 
             EXAMPLES
-              pingctl rpc node2 echo --text hello
+              pingctl rpc web2 echo --text hello
               pingctl rpc serve upper -- tr a-z A-Z
               pingctl rpc next upper -o json
             """,
@@ -26,7 +26,7 @@ struct RPCCommand: ParsableCommand {
 }
 
 /// `pingctl rpc call`, or without the word: POST /rpc/{member}/{method}.
-struct CallMethodCommand: GatewayCommand {
+struct CallMethodCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "call",
         abstract: "Calls a method of a member, and prints the reply.",
@@ -38,11 +38,11 @@ struct CallMethodCommand: GatewayCommand {
             member's name. The call goes to the owner of the key, or else to the nearest member.
 
             EXAMPLES
-              pingctl rpc node2 echo --text hello
+              pingctl rpc web2 echo --text hello
               pingctl rpc '*' get --near 1 --meta role=cache --text user-42
               pingctl rpc '*' get --owner user-42 --service cache
               pingctl rpc call next echo --text 'to a member called next'
-              pingctl rpc node2 resize --file photo.jpg > small.jpg
+              pingctl rpc web2 resize --file photo.jpg > small.jpg
             """
     )
 
@@ -105,7 +105,7 @@ struct CallMethodCommand: GatewayCommand {
             path + query.text,
             as: "application/octet-stream",
             uploading: .bytes(try content.bytes()),
-            waiting: GatewayClient.grace
+            waiting: NodeClient.grace
         )
         session.console.write(foreign: reply)
         if session.console.isTerminal, let last = reply.last, last != UInt8(ascii: "\n") {
@@ -158,7 +158,7 @@ struct NextCallCommand: NodeCommand {
         guard wait <= .seconds(300) else { throw ValidationError("--wait must be at most 5m") }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         node.pool.output = session.console
         let target = leasing.target(.calls, methods, waiting: wait)
         let reply = try node.pool.perform(node.request(target, waiting: wait))
@@ -184,7 +184,7 @@ struct NextCallCommand: NodeCommand {
     }
 }
 
-extension GatewayClient {
+extension NodeClient {
     /// The call in an answer to `GET /rpc/next`; `nil` if none came in time.
     func call(in reply: HTTPReply) throws(PingctlError) -> DecodedReply<TakenCallBody>? {
         reply.status == 204 ? nil : try answer(to: reply, for: TakenCallBody.self)
@@ -192,7 +192,7 @@ extension GatewayClient {
 }
 
 /// `pingctl rpc reply`: POST /rpc/{id}/reply.
-struct ReplyCommand: GatewayCommand {
+struct ReplyCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "reply",
         abstract: "Replies to a call that pingctl rpc next has taken.",

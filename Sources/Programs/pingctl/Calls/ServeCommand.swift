@@ -44,7 +44,7 @@ struct ServeMethodCommand: NodeCommand {
 
     func validate() throws { try LeaseOptions.check(methods: ServeOptions.names(method)) }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         try serving.serve(.calls, ServeOptions.names(method), of: node, session)
     }
 }
@@ -95,7 +95,7 @@ struct ServeQueryCommand: NodeCommand {
         }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         try serving.serve(.queries, ServeOptions.names(name), of: node, session)
     }
 }
@@ -142,7 +142,7 @@ struct ServeOptions: ParsableArguments {
     fileprivate func serve(
         _ work: ServedWork,
         _ names: [String],
-        of node: GatewayClient,
+        of node: NodeClient,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
         try CommandRun.check(command[0], path: session.environment["PATH"])
@@ -176,7 +176,7 @@ enum ServedWork {
     var variables: String { self == .calls ? "PINGCTL_CALL_" : "PINGCTL_QUERY_" }
 }
 
-extension GatewayClient {
+extension NodeClient {
     /// The call or query in an answer to `GET /rpc/next` or `GET /queries/next`; `nil` if none came
     /// in time.
     func work(_ work: ServedWork, in reply: HTTPReply) throws(PingctlError) -> TakenCallBody? {

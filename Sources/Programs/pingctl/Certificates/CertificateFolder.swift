@@ -4,7 +4,7 @@ import Glibc
 import TLS
 import Terminal
 
-/// A folder with an authority and the certificates that it has signed.
+/// A folder with a CA and the certificates that it has signed.
 struct CertificateFolder {
     /// A file that was made.
     struct File: Equatable {
@@ -13,16 +13,16 @@ struct CertificateFolder {
         let holds: String
     }
 
-    /// Ten years: replacing an authority means to visit every node and client.
+    /// Ten years: replacing a CA means to visit every node and client.
     private static let authorityDays = 3_652
     private static let limitBytes = 65_536
 
     private let folder: String
     private let authority: CertificateAuthority
-    /// Whether the folder had no authority.
+    /// Whether the folder had no CA.
     let isNew: Bool
 
-    /// Reads the authority of the folder, or makes one, without writing it.
+    /// Reads the CA of the folder, or makes one, without writing it.
     init(_ folder: String) throws(PingctlError) {
         self.folder = folder
         do throws(PingctlError) {
@@ -52,7 +52,7 @@ struct CertificateFolder {
         }
     }
 
-    /// Writes the authority, if it is new.
+    /// Writes the CA, if it is new.
     func keepAuthority() throws(PingctlError) -> [File] {
         guard isNew else { return [] }
         // Fails for a folder that exists. Other failures show when a file is opened.

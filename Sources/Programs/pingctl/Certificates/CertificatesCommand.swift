@@ -31,7 +31,7 @@ struct ListCertificatesCommand: NodeCommand {
             next order, also after a failure. GATEWAYS are the live ones that have this certificate.
 
             Errors follow the table, with the next step, and so does the result of a trial at \
-            another authority. The exit code is 1 if a host has no valid certificate, or its \
+            another CA. The exit code is 1 if a host has no valid certificate, or its \
             renewal fails.
 
             EXAMPLES
@@ -48,7 +48,7 @@ struct ListCertificatesCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let answer = try node.askRecent("/certificates", for: CertificatesBody.self)
         let rows = answer.body.certificates
         let console = session.console
@@ -119,7 +119,7 @@ struct RenewCertificateCommand: NodeCommand {
         abstract: "Orders a certificate now, with a new key, for all gateways.",
         discussion: """
             Ask a gateway that publishes the host. It orders whatever pause there is, and says \
-            which of the authority's limits that uses. The old certificate serves until the new \
+            which of the CA's limits that uses. The old certificate serves until the new \
             one is there. It is not revoked.
 
             The command waits two minutes for the result. The exit code is 1 if the order has \
@@ -145,7 +145,7 @@ struct RenewCertificateCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let path = "/certificates/" + PercentEncoding.encode(host) + "/renew"
         let answer = try node.askRecent(path, uploading: .nothing, for: CertificateRenewalBody.self)
         let console = session.console
@@ -172,7 +172,7 @@ struct RenewCertificateCommand: NodeCommand {
     }
 
     /// Returns the host's row once the order has ended; `nil` if that takes too long.
-    private func result(of renewal: CertificateRenewalBody, at node: GatewayClient)
+    private func result(of renewal: CertificateRenewalBody, at node: NodeClient)
         throws(PingctlError) -> CertificateBody?
     {
         let deadline = ContinuousClock.now + Self.waitTime

@@ -5,13 +5,13 @@ import Glibc
 import JSONText
 import Terminal
 
-/// `pingctl tls`: certificates for a cluster that has no authority of its own.
+/// `pingctl tls`: certificates for a cluster that has no CA of its own.
 struct TLSCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         name: "tls",
         abstract: "Makes TLS certificates for nodes and clients.",
         discussion: """
-            For clusters that have no certificate authority (CA) yet. pingctl does not contact a \
+            For clusters that have no CA (CA) yet. pingctl does not contact a \
             node.
 
             EXAMPLES
@@ -22,7 +22,7 @@ struct TLSCommand: ParsableCommand {
 }
 
 /// `pingctl tls init`: asks no node.
-struct InitCertificatesCommand: GatewayCommand {
+struct InitCertificatesCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "init",
         abstract: "Makes a CA, and certificates for nodes and clients.",
@@ -35,10 +35,10 @@ struct InitCertificatesCommand: GatewayCommand {
             make certificates that all of them trust.
 
             EXAMPLES
-              pingctl tls init n1 n2,n2.example,10.0.0.2
+              pingctl tls init web1 web2,web2.example,10.0.0.2
               pingctl tls init --client 'grafana read'
-              pingd --http 0.0.0.0:8946 --http-tls-cert n1.pem --http-tls-client-ca ca.pem
-              pingctl self --url https://n1:8946 --cacert ca.pem --client-cert admin.pem
+              pingd --http 0.0.0.0:8946 --http-tls-cert web1.pem --http-tls-client-ca ca.pem
+              pingctl self --url https://web1:8946 --cacert ca.pem --client-cert admin.pem
             """
     )
 

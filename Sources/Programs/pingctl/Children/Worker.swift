@@ -235,7 +235,7 @@ struct CommandOutcome {
     }
 }
 
-extension GatewayClient {
+extension NodeClient {
     /// Decodes the payload of a job, a message or a call.
     func payload(inBase64 text: String?) throws(PingctlError) -> [UInt8] {
         guard let text, let bytes = Data(base64Encoded: text) else {

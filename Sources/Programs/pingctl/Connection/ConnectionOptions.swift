@@ -115,8 +115,8 @@ struct ConnectionOptions: ParsableArguments {
     func client(
         environment: [String: String],
         acceptsNodeOption: Bool = false
-    ) throws(PingctlError) -> GatewayClient {
-        GatewayClient.firstAnswering(
+    ) throws(PingctlError) -> NodeClient {
+        NodeClient.firstAnswering(
             try clients(environment: environment, acceptsNodeOption: acceptsNodeOption)
         )
     }
@@ -127,12 +127,12 @@ struct ConnectionOptions: ParsableArguments {
     func clients(
         environment: [String: String],
         acceptsNodeOption: Bool = false
-    ) throws(PingctlError) -> [GatewayClient] {
+    ) throws(PingctlError) -> [NodeClient] {
         guard node == nil || acceptsNodeOption else { throw .nodeOptionRefused }
         let plan = try ConnectionPlan(self, environment: environment)
         let pool = try TransferPool(for: plan.servers[0])
         let clients = plan.servers.map { server in
-            GatewayClient(
+            NodeClient(
                 pool: pool,
                 server: server,
                 token: plan.token,
@@ -141,7 +141,7 @@ struct ConnectionOptions: ParsableArguments {
             )
         }
         guard let node else { return clients }
-        var client = GatewayClient.firstAnswering(clients)
+        var client = NodeClient.firstAnswering(clients)
         client.member = node
         return [client]
     }
@@ -160,7 +160,7 @@ extension [String: String] {
 /// A context's token and certificates are used for the URL of that context alone, so that its token
 /// is sent to no other node.
 struct ConnectionPlan {
-    let servers: [GatewayURL]
+    let servers: [NodeURL]
     let token: String?
     let trust: TrustSettings
 
@@ -193,10 +193,10 @@ struct ConnectionPlan {
     private static func servers(
         _ texts: [String],
         source: String
-    ) throws(PingctlError) -> [GatewayURL] {
-        var servers: [GatewayURL] = []
+    ) throws(PingctlError) -> [NodeURL] {
+        var servers: [NodeURL] = []
         for text in texts {
-            guard let server = GatewayURL(text) else { throw .invalidURL(text, source: source) }
+            guard let server = NodeURL(text) else { throw .invalidURL(text, source: source) }
             if !servers.contains(server) { servers.append(server) }
         }
         return servers
@@ -294,7 +294,7 @@ struct TrustSettings: Equatable {
     }
 
     /// The proxy on the way to a node, as far as is known, without user and password.
-    func proxy(to server: GatewayURL) -> String? {
+    func proxy(to server: NodeURL) -> String? {
         // libcurl reaches a unix socket through no proxy.
         if case .unix = server { return nil }
         let scheme = server.base.hasPrefix("https:") ? "https" : "http"
@@ -307,12 +307,12 @@ struct TrustSettings: Equatable {
 }
 
 /// Where a node's HTTP API is: `http://host:port`, `https://…`, `host:port`, or `unix:/path`.
-enum GatewayURL: Equatable {
+enum NodeURL: Equatable {
     /// Scheme, host, port and what comes before the API's own paths; no slash at the end.
     case web(base: String, isLoopback: Bool)
     case unix(path: String)
 
-    static let standard = GatewayURL.web(base: "http://127.0.0.1:8946", isLoopback: true)
+    static let standard = NodeURL.web(base: "http://127.0.0.1:8946", isLoopback: true)
 
     /// Longest path of a unix socket (`sun_path`, less its final zero).
     static let unixPathBytes = 107
@@ -350,7 +350,7 @@ enum GatewayURL: Equatable {
     }
 }
 
-extension GatewayURL: CustomStringConvertible {
+extension NodeURL: CustomStringConvertible {
     var description: String {
         switch self {
         case .web(let base, _): base

@@ -14,7 +14,7 @@ struct Reconnection {
     var isPersistent: Bool = false
     /// How long to try before giving up; zero: not at all; `nil`: without a limit.
     private let limit: Duration?
-    private let node: GatewayURL?
+    private let node: NodeURL?
     private let complain: (String) -> Void
     private var wasConnected = false
     private var brokenAt: ContinuousClock.Instant?
@@ -24,7 +24,7 @@ struct Reconnection {
 
     /// `complain` is given a sentence when the connection breaks, and when it is back; `node` is
     /// named in them where there are several.
-    init(limit: Duration?, of node: GatewayURL? = nil, complain: @escaping (String) -> Void) {
+    init(limit: Duration?, of node: NodeURL? = nil, complain: @escaping (String) -> Void) {
         self.limit = limit
         self.node = node
         self.complain = complain
@@ -94,12 +94,12 @@ struct Polling {
     /// A server that does not hold requests must not be asked in a tight loop.
     private static let shortestRound = Duration.seconds(1)
 
-    let client: GatewayClient
+    let client: NodeClient
     var reconnection: Reconnection
     private var state = State.waiting(until: .now)
     private var askedAt = ContinuousClock.now
 
-    init(_ client: GatewayClient, _ reconnection: Reconnection) {
+    init(_ client: NodeClient, _ reconnection: Reconnection) {
         self.client = client
         self.reconnection = reconnection
     }
@@ -145,7 +145,7 @@ struct Polling {
         _ request: TransferRequest,
         for type: Body.Type,
         isStoppable: Bool = true
-    ) throws(PingctlError) -> GatewayClient.DecodedReply<Body>? {
+    ) throws(PingctlError) -> NodeClient.DecodedReply<Body>? {
         let client = client
         while !isStoppable || !Signals.haveInterrupted {
             let answer = try advance(request) { reply throws(PingctlError) in

@@ -18,7 +18,7 @@ final class Transfer {
     let head = HeadCollector()
     private let answer = AnswerCollector(limitBytes: Transfer.answerLimitBytes)
     private let fields: FieldList?
-    private let server: GatewayURL
+    private let server: NodeURL
     /// The proxy on the way to the server, if it is known.
     private let proxy: String?
     /// What libcurl says of an error.
@@ -111,7 +111,7 @@ final class Transfer {
         _ request: TransferRequest,
         fields: FieldList?
     ) -> [CURLcode] {
-        // libcurl before 7.85 lacks this option. `GatewayURL` has no other scheme either.
+        // libcurl before 7.85 lacks this option. `NodeURL` has no other scheme either.
         _ = ccurl_set_text(handle, CURLOPT_PROTOCOLS_STR, "http,https")
         var codes = [
             ccurl_set_text(handle, CURLOPT_URL, request.server.base + request.target),

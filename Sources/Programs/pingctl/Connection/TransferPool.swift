@@ -23,11 +23,11 @@ final class TransferPool {
     /// Further descriptors that end a wait: when they can be read, and when they can be written to.
     var pipes: (readable: [Int32], writable: [Int32]) = ([], [])
     private let multi: UnsafeMutableRawPointer
-    private let server: GatewayURL
+    private let server: NodeURL
     private var underWay: [CURLHandle: Transfer] = [:]
 
     /// Errors of libcurl itself name `server`.
-    init(for server: GatewayURL) throws(PingctlError) {
+    init(for server: NodeURL) throws(PingctlError) {
         guard let multi = curl_multi_init() else {
             throw .transfer(.other("libcurl does not start"), server)
         }

@@ -160,7 +160,7 @@ struct ConsumeCommand: TableCommand {
     }
 
     private func takeJobs(
-        _ client: GatewayClient,
+        _ client: NodeClient,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
         guard !command.isEmpty else {
@@ -311,7 +311,7 @@ extension AckResultBody {
     }
 }
 
-extension GatewayClient {
+extension NodeClient {
     /// How a consumer says that it is done with messages.
     func acknowledging(_ sequences: [UInt64], by consumer: String) -> TransferRequest {
         let numbers = sequences.map { "\($0)" }.joined(separator: ",")

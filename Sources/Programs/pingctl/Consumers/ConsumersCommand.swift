@@ -54,7 +54,7 @@ struct ListConsumersCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let answer = try node.ask("/consumers", for: ConsumersBody.self)
         session.show(answer.bytes, listing: "consumers") {
             session.console.table(
@@ -79,7 +79,7 @@ struct ListConsumersCommand: NodeCommand {
 }
 
 /// `pingctl consumers forget`: DELETE /consumers/{name}.
-struct ForgetConsumerCommand: GatewayCommand {
+struct ForgetConsumerCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "forget",
         abstract: "Removes a consumer, its place in the inbox and its leases.",
@@ -159,7 +159,7 @@ struct ForgetConsumerCommand: GatewayCommand {
     }
 }
 
-extension GatewayClient {
+extension NodeClient {
     func delete(_ target: String) throws(PingctlError) {
         var request = request(target)
         request.method = "DELETE"

@@ -44,7 +44,7 @@ struct DeadLettersCommand: NodeCommand {
         guard limit ?? 1 > 0 else { throw ValidationError("--limit must be at least 1") }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         var table = Table(
             header: ["NUMBER", "CONSUMER", "TIMES", "SEQ", "RECEIVED", "FROM", "BYTES", "MESSAGE"],
             for: session.console,
@@ -100,7 +100,7 @@ struct LetterRange: ParsableArguments {
     }
 
     /// Sends one request to `path`, which may leave letters for the next.
-    func ask(_ node: GatewayClient, _ path: String, for consumer: String, isDry: Bool = false)
+    func ask(_ node: NodeClient, _ path: String, for consumer: String, isDry: Bool = false)
         throws(PingctlError) -> BulkResultBody
     {
         let query = QueryText([
@@ -116,7 +116,7 @@ struct LetterRange: ParsableArguments {
     }
 
     /// Repeats the request while it makes progress; the result has the sum.
-    func finish(_ node: GatewayClient, _ path: String, for consumer: String)
+    func finish(_ node: NodeClient, _ path: String, for consumer: String)
         throws(PingctlError) -> BulkResultBody
     {
         var range = self
@@ -133,7 +133,7 @@ struct LetterRange: ParsableArguments {
 }
 
 /// `pingctl consumers retry`: POST /messages/retry.
-struct RetryCommand: GatewayCommand {
+struct RetryCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "retry",
         abstract: "Gives a consumer its dead letters back, with all attempts.",
@@ -182,7 +182,7 @@ struct RetryCommand: GatewayCommand {
 }
 
 /// `pingctl consumers discard`: DELETE /messages/dead/{number}, or POST /messages/discard.
-struct DiscardCommand: GatewayCommand {
+struct DiscardCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "discard",
         abstract: "Deletes dead letters, by their numbers or all of one consumer.",

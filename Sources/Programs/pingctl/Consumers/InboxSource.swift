@@ -60,7 +60,7 @@ final class InboxSource: WorkSource {
     func advanceReports() throws(PingctlError) {
         guard !done.isEmpty else { return }
         if acknowledging.askingSince == nil { sentCount = done.count }
-        let client: GatewayClient = consumer.client
+        let client: NodeClient = consumer.client
         let request: TransferRequest = client.acknowledging(done, by: consumer.name)
         do throws(PingctlError) {
             let result: AckResultBody? = try acknowledging.advance(request) {
@@ -130,7 +130,7 @@ final class DeadLetterSource: WorkSource {
 struct ConsumerLink {
     let name: String
     let options: ConsumeCommand
-    let client: GatewayClient
+    let client: NodeClient
     let session: CommandContext
 
     var reconnection: Reconnection { options.staying.reconnection(session.console) }

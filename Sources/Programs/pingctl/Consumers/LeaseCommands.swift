@@ -53,7 +53,7 @@ struct NextMessagesCommand: NodeCommand {
         }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         node.pool.output = session.console
         let target = consumer.target(of: name, limit: limit, wait: wait)
         let answer = try node.ask(target, for: LeaseBody.self, waiting: wait ?? .zero)
@@ -105,7 +105,7 @@ struct AcknowledgeCommand: NodeCommand {
 
     func validate() throws { try ConsumerNames.check(name) }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let reply = try node.pool.perform(node.acknowledging(sequences, by: name))
         let answer = try node.answer(to: reply, for: AckResultBody.self)
         session.show(answer.bytes) {

@@ -4,7 +4,7 @@ import GatewayAPI
 
 /// `pingctl consume NAME` without a command: shows messages, and acknowledges them.
 struct MessagePrinter {
-    private typealias Page = GatewayClient.DecodedReply<LeaseBody>
+    private typealias Page = NodeClient.DecodedReply<LeaseBody>
 
     private let consumer: ConsumerLink
     private let session: CommandContext
@@ -55,7 +55,7 @@ struct MessagePrinter {
 
     private mutating func acknowledge(_ messages: ArraySlice<MessageBody>) throws(PingctlError) {
         // Neither a signal nor the end of the reader stops this: the messages have been dealt with.
-        let client: GatewayClient = consumer.client
+        let client: NodeClient = consumer.client
         client.pool.output = nil
         defer { client.pool.output = session.console }
         let result = try polling.next(

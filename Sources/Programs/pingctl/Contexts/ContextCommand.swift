@@ -16,7 +16,7 @@ struct ContextCommand: ParsableCommand {
             read. Tokens stay in their own files.
 
             EXAMPLES
-              pingctl context add prod --url https://n1.example.com --token-file prod.token
+              pingctl context add prod --url https://web1.example.com --token-file prod.token
               pingctl context use prod
               pingctl context
               pingctl --context prod members
@@ -30,7 +30,7 @@ struct ContextCommand: ParsableCommand {
 }
 
 /// `pingctl context add`: asks no node.
-struct AddContextCommand: GatewayCommand {
+struct AddContextCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "add",
         abstract: "Saves a node under a name, or changes it.",
@@ -39,7 +39,7 @@ struct AddContextCommand: GatewayCommand {
 
             EXAMPLES
               pingctl context add local --url unix:/run/pingd.sock
-              pingctl context add prod --url https://n1.example.com --token-file prod.token
+              pingctl context add prod --url https://web1.example.com --token-file prod.token
             """
     )
 
@@ -85,7 +85,7 @@ struct AddContextCommand: GatewayCommand {
     }
 
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        guard GatewayURL(url) != nil else { throw .invalidURL(url, source: "--url") }
+        guard NodeURL(url) != nil else { throw .invalidURL(url, source: "--url") }
         let store = ContextStore(environment: session.environment)
         var file = try store.read()
         file.put(
@@ -116,7 +116,7 @@ struct AddContextCommand: GatewayCommand {
 }
 
 /// `pingctl context list`: asks no node.
-struct ListContextsCommand: GatewayCommand {
+struct ListContextsCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "list",
         abstract: "Shows the contexts; the current one has a star.",
@@ -141,7 +141,7 @@ struct ListContextsCommand: GatewayCommand {
 }
 
 /// `pingctl context remove`: asks no node.
-struct RemoveContextCommand: GatewayCommand {
+struct RemoveContextCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "remove",
         abstract: "Removes a context, but not the files that it names.",
@@ -167,7 +167,7 @@ struct RemoveContextCommand: GatewayCommand {
 }
 
 /// `pingctl context show`: asks no node.
-struct ShowContextCommand: GatewayCommand {
+struct ShowContextCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "show",
         abstract: "Shows one context, or the current one.",
@@ -202,7 +202,7 @@ struct ShowContextCommand: GatewayCommand {
 }
 
 /// `pingctl context use`: asks no node.
-struct UseContextCommand: GatewayCommand {
+struct UseContextCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "use",
         abstract: "Makes a context the current one.",

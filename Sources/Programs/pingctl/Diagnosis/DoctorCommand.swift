@@ -38,12 +38,12 @@ struct DoctorCommand: NodeCommand {
 
     var format: OutputFormat { json ? .json : output.format }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let query = QueryText(["timeout": connection.timeout.text, "links": links ? "true" : nil])
-        let answer: GatewayClient.DecodedReply<DoctorBody>
+        let answer: NodeClient.DecodedReply<DoctorBody>
         do throws(PingctlError) {
             let target = "/doctor" + query.text
-            answer = try node.askRecent(target, for: DoctorBody.self, waiting: GatewayClient.grace)
+            answer = try node.askRecent(target, for: DoctorBody.self, waiting: NodeClient.grace)
         } catch .problem(let problem) where problem.field == "links" {
             throw .outdated(node.server)
         }
@@ -54,16 +54,26 @@ struct DoctorCommand: NodeCommand {
         return ExitStatus(Verdict(answer.body.verdict, ok: answer.body.ok))
     }
 
+    /// Names the size of the cluster too, if some members were not asked, such as other programs.
+    static func coverage(of answer: DoctorBody) -> String {
+        let pairs: Int = answer.pairs ?? 0
+        let tested = pairs == 0 ? "" : ", \(answer.pairsTested ?? 0) of \(pairs) pairs tested"
+        // The response has only the number of pairs, which is n (n - 1) / 2.
+        let living = Int((2 * Double(max(0, pairs))).squareRoot()) + 1
+        guard pairs == 0 || living <= answer.asked else {
+            return
+                "\(answer.asked) of \(living) members asked, \(answer.answered) answered\(tested)"
+        }
+        let members = answer.asked == 1 ? "1 member" : "\(answer.asked) members"
+        return "\(answer.answered) of \(members) answered\(tested)"
+    }
+
     private static func report(_ answer: DoctorBody, for console: Console) -> String {
         var report = FindingReport(for: console, at: answer.at, promises: answer.promises)
         let count = FindingReport.count(answer.findings)
-        let members = answer.asked == 1 ? "1 member" : "\(answer.asked) members"
-        let pairs = answer.pairs ?? 0
-        let tested = pairs == 0 ? "" : ", \(answer.pairsTested ?? 0) of \(pairs) pairs tested"
         report.add(
             Verdict(answer.verdict, ok: answer.ok),
-            "\(answer.answered) of \(members) answered\(tested)"
-                + (count.isEmpty ? "" : "; \(count)")
+            coverage(of: answer) + (count.isEmpty ? "" : "; \(count)")
         )
         for finding in answer.findings { report.add(finding, showsEvidence: true) }
         report.add(unchecked: answer.unchecked ?? [])

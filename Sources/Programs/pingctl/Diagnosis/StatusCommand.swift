@@ -40,11 +40,11 @@ struct StatusCommand: TableCommand {
             acceptsNodeOption: true
         )
         let target = local ? "/status?local=true" : "/status"
-        var answers = try GatewayClient.askEach(clients, target, for: StatusBody.self)
+        var answers = try NodeClient.askEach(clients, target, for: StatusBody.self)
         for (index, client) in clients.enumerated() {
             // An earlier release has only its own view, and refuses the parameter.
             if local, case .failure(.problem) = answers[index].result {
-                answers[index] = try GatewayClient.askEach(
+                answers[index] = try NodeClient.askEach(
                     [client],
                     "/status",
                     for: StatusBody.self
@@ -120,9 +120,9 @@ struct StatusCommand: TableCommand {
 enum OlderStatus {
     /// Says on standard error that causes are missing.
     static func ask(
-        _ client: GatewayClient,
+        _ client: NodeClient,
         _ console: Console
-    ) -> Result<GatewayClient.DecodedReply<StatusBody>, PingctlError> {
+    ) -> Result<NodeClient.DecodedReply<StatusBody>, PingctlError> {
         do throws(PingctlError) {
             let node = try client.ask("/self", for: SelfBody.self).body
             let members = try client.ask("/members", for: MembersBody.self).body
@@ -134,7 +134,7 @@ enum OlderStatus {
                     + "dead members for 30 s only; update it"
             )
             return .success(
-                GatewayClient.DecodedReply(status: 200, body: status, bytes: json.bytes)
+                NodeClient.DecodedReply(status: 200, body: status, bytes: json.bytes)
             )
         } catch {
             return .failure(error)

@@ -21,14 +21,14 @@ final class EventBookmark {
     /// `nil` before the first event.
     private(set) var last: UInt64?
     private let path: String
-    private let node: GatewayURL
+    private let node: NodeURL
     /// Holds the lock until it is closed; the kernel closes it when the process ends.
     private let lock: Int32
 
     /// Reads the file, if there is one, and locks it for this process.
     ///
     /// A file that was not written here is refused, so that `save` replaces nobody else's.
-    init(path: String, node: GatewayURL) throws(PingctlError) {
+    init(path: String, node: NodeURL) throws(PingctlError) {
         // Found before anything is read: a pipe would be waited for.
         let target = try DraftFile.target(of: path)
         self.path = path
@@ -44,7 +44,7 @@ final class EventBookmark {
 
     deinit { if lock >= 0 { close(lock) } }
 
-    private static func read(_ path: String, of node: GatewayURL) throws(PingctlError) -> UInt64? {
+    private static func read(_ path: String, of node: NodeURL) throws(PingctlError) -> UInt64? {
         let bytes: [UInt8]
         do throws(PingctlError) {
             bytes = try InputFile.named(path, limitBytes: limitBytes)

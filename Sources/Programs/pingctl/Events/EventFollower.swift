@@ -18,7 +18,7 @@ final class EventFollower {
     /// A node sends a heartbeat every 15 s; two may be late.
     static let silenceLimit = Duration.seconds(40)
 
-    private let client: GatewayClient
+    private let client: NodeClient
     private let target: String
     private let silence: Duration
     private var reconnection: Reconnection
@@ -29,7 +29,7 @@ final class EventFollower {
 
     /// Begins behind `after`, or with what happens next.
     init(
-        _ client: GatewayClient,
+        _ client: NodeClient,
         types: [String] = [],
         names: [String] = [],
         after: UInt64? = nil,
@@ -45,7 +45,7 @@ final class EventFollower {
         self.silence = silence
     }
 
-    var server: GatewayURL { client.server }
+    var server: NodeURL { client.server }
 
     /// The number behind which the stream goes on; `nil` before the node has named one.
     var place: UInt64? { UInt64(reader.lastID) }

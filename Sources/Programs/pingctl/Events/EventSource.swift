@@ -98,7 +98,7 @@ final class EventSource: WorkSource {
 
     let command: WorkerCommand
     private let attempts: Int
-    private let client: GatewayClient
+    private let client: NodeClient
     private let session: CommandContext
     private let bookmark: EventBookmark
     private let follower: EventFollower
@@ -111,7 +111,7 @@ final class EventSource: WorkSource {
 
     init(
         _ events: EventsCommand,
-        _ client: GatewayClient,
+        _ client: NodeClient,
         _ session: CommandContext
     ) throws(PingctlError) {
         let command: [String] = events.command
@@ -235,7 +235,7 @@ enum EventVariables {
     private static let explained = ["member-suspect", "member-dead"]
 
     /// Asks the node for the cause; an older node tells none.
-    static func all(of event: StreamEvent, _ client: GatewayClient) -> [String: String] {
+    static func all(of event: StreamEvent, _ client: NodeClient) -> [String: String] {
         var variables = ["PINGCTL_EVENT_ID": event.id, "PINGCTL_EVENT_TYPE": event.type]
         let data = Data(event.data)
         let decoder = JSONDecoder()
@@ -270,7 +270,7 @@ enum EventVariables {
     private static func entry(
         of news: MemberEventBody,
         _ type: String,
-        _ client: GatewayClient
+        _ client: NodeClient
     ) -> HistoryEntryBody? {
         let query = QueryText(["member": news.member.name, "types": type])
         let history = try? client.ask("/history" + query.text, for: HistoryBody.self).body

@@ -145,13 +145,13 @@ struct EventsCommand: TableCommand {
     ///
     /// - Returns: for each node the number after which to go on; `nil`: with its next event.
     private func showNewest(
-        _ clients: [GatewayClient],
+        _ clients: [NodeClient],
         _ table: inout EventTable,
         _ console: Console
     ) throws(PingctlError) -> [UInt64?] {
         var places = clients.map { _ in after }
         guard after == nil, format == .table, console.isTerminal else { return places }
-        var newest: [(node: GatewayURL, event: StreamEvent)] = []
+        var newest: [(node: NodeURL, event: StreamEvent)] = []
         for (index, client) in clients.enumerated() {
             do throws(PingctlError) {
                 let reader = NewestEvents(client: client, types: types, names: names)
@@ -174,7 +174,7 @@ struct EventsCommand: TableCommand {
     /// `node` is the one that reports the event, where there are several.
     private func show(
         _ event: StreamEvent,
-        of node: GatewayURL?,
+        of node: NodeURL?,
         _ table: inout EventTable,
         _ console: Console
     ) {
@@ -194,7 +194,7 @@ struct EventsCommand: TableCommand {
     }
 
     /// Data with a line end in it, which pingd does not send, still makes one line.
-    static func line(_ event: StreamEvent, of node: GatewayURL?) -> [UInt8] {
+    static func line(_ event: StreamEvent, of node: NodeURL?) -> [UInt8] {
         let data = event.data.contains(0x0A) ? JSONElements.compact(event.data) : event.data
         guard let node else { return data + [0x0A] }
         return NodeLine.json(node, "event", data) + [0x0A]
@@ -223,7 +223,7 @@ struct EventTable {
     /// The first event comes with a header, with room for what is likely to follow.
     mutating func rendered(
         _ event: StreamEvent,
-        of node: GatewayURL? = nil,
+        of node: NodeURL? = nil,
         for console: Console
     ) -> String {
         table.terminalColumns = console.columns

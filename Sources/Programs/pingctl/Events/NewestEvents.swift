@@ -10,7 +10,7 @@ struct NewestEvents {
     /// How many events are searched for those of the wanted types.
     private static let span: UInt64 = 1_000
 
-    let client: GatewayClient
+    let client: NodeClient
     /// Empty: all types.
     let types: [String]
     /// The user events that are wanted; empty for all.

@@ -9,7 +9,7 @@ import Reactor
 import Synchronization
 
 /// `pingctl inspect`: looks into a cluster over its gossip port, without a node.
-struct InspectCommand: GatewayCommand {
+struct InspectCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "inspect",
         abstract: "Looks into any memberlist cluster without joining it.",

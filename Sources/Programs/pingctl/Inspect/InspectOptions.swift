@@ -11,7 +11,7 @@ import WireSecurity
 
 /// What a stranger needs to be answered by a cluster: transport, keys, label and certificates.
 struct ClusterAccessOptions: ParsableArguments {
-    /// Room for all authorities that a system trusts.
+    /// Room for all CAs that a system trusts.
     private static let certificateBytes: Int = 1 << 20
 
     @Option(

@@ -41,7 +41,7 @@ struct ForgetCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         var table = Table(header: ["MEMBER", "NODE", "STATUS"], for: session.console)
         var forgotten = 0
         var refused = 0
@@ -64,7 +64,7 @@ struct ForgetCommand: NodeCommand {
                     path,
                     uploading: .nothing,
                     for: ForgetBody.self,
-                    waiting: GatewayClient.grace
+                    waiting: NodeClient.grace
                 )
                 session.show(answer.bytes) {
                     let rows = Self.rows(answer.body)
@@ -88,7 +88,7 @@ struct ForgetCommand: NodeCommand {
         return refused + silent == 0 ? .done : .partly
     }
 
-    private static func consequences(of path: String, at node: GatewayClient) throws(PingctlError)
+    private static func consequences(of path: String, at node: NodeClient) throws(PingctlError)
         -> (Consequences, isListed: Bool)
     {
         var isListed = true

@@ -80,7 +80,7 @@ struct HistoryCommand: NodeCommand {
         guard limit ?? 1 > 0 else { throw ValidationError("--limit must be at least 1") }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let query = QueryText([
             "member": member, "since": since.map(Self.inOneUnit),
             "types": type.isEmpty ? nil : type.joined(separator: ","),

@@ -33,7 +33,7 @@ struct JoinCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let order = JSONWriter.object { json in
             json.member("addresses", addresses) { $0.string($1) }
             json.member("timeout", connection.timeout.text)
@@ -43,7 +43,7 @@ struct JoinCommand: NodeCommand {
                 "/join",
                 uploading: .json(order),
                 for: JoinBody.self,
-                waiting: GatewayClient.grace
+                waiting: NodeClient.grace
             )
             session.show(answer.bytes, listing: "results") {
                 table(answer.body.results, session.console)

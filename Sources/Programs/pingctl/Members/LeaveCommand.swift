@@ -37,7 +37,7 @@ struct LeaveCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         guard consent.yes || consent.dryRun || session.console.canAsk else { throw .unconfirmed }
         var hasQueues: Bool = false
         let before = try Consequences(asking: node, "/leave/preview", for: StrandedBody.self) {
@@ -58,7 +58,7 @@ struct LeaveCommand: NodeCommand {
             "/leave" + QueryText(["timeout": time]).text,
             uploading: .nothing,
             for: LeaveBody.self,
-            waiting: GatewayClient.grace + (handOver ?? .zero) * 2
+            waiting: NodeClient.grace + (handOver ?? .zero) * 2
         )
         session.show(answer.bytes) { "left\n" }
         // Workers and senders have gone on meanwhile.
@@ -76,13 +76,13 @@ struct LeaveCommand: NodeCommand {
     }
 
     /// The timeout of a leave that may have jobs to hand over; `nil` if the cluster has no queue.
-    private func handOverTime(at node: GatewayClient) -> Duration? {
+    private func handOverTime(at node: NodeClient) -> Duration? {
         let all: QueuesBody? = try? node.ask("/queues", for: QueuesBody.self).body
         guard all?.queues.isEmpty != true else { return nil }
         return connection.givenTimeout ?? DrainQueuesCommand.usualTimeout
     }
 
-    private func isMeant(_ client: GatewayClient, _ console: Console) throws(PingctlError) -> Bool {
+    private func isMeant(_ client: NodeClient, _ console: Console) throws(PingctlError) -> Bool {
         if consent.yes { return true }
         let name: String
         do {

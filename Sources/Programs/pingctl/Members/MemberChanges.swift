@@ -13,14 +13,14 @@ struct MemberChanges {
     private let console: Console
     private var polling: Polling
     /// The answer that `init` has got, until it is judged.
-    private var first: GatewayClient.DecodedReply<MembersBody>?
+    private var first: NodeClient.DecodedReply<MembersBody>?
     /// The version of the last answer; `nil` while the list is not complete.
     private var version: UInt64?
 
     /// Asks once: a node that cannot be reached at the start is not waited for.
     init(
         _ query: QueryText,
-        _ client: GatewayClient,
+        _ client: NodeClient,
         _ reconnection: Reconnection,
         _ console: Console
     ) throws(PingctlError) {
@@ -61,7 +61,7 @@ struct MemberChanges {
     /// Waits for a change, and until no other follows.
     private mutating func nextAnswer(
         within time: Duration
-    ) throws(PingctlError) -> GatewayClient.DecodedReply<MembersBody>? {
+    ) throws(PingctlError) -> NodeClient.DecodedReply<MembersBody>? {
         if let first = first.take() { return first }
         guard var last = version else {
             let request = polling.client.request("/members" + query.text)

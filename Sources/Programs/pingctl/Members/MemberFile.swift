@@ -15,7 +15,7 @@ struct MemberFile {
     private let lines: MemberLines
     private let path: String?
     private let command: [String]
-    private let client: GatewayClient
+    private let client: NodeClient
     private let session: CommandContext
     /// `nil` without a file or without a command.
     private let owed: OwedCommand?
@@ -29,7 +29,7 @@ struct MemberFile {
         _ lines: MemberLines,
         path: String?,
         command: [String],
-        _ client: GatewayClient,
+        _ client: NodeClient,
         _ session: CommandContext
     ) throws(PingctlError) {
         self.lines = lines

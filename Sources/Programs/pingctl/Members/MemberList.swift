@@ -10,9 +10,9 @@ enum MemberList {
 
     /// Judges an answer to `GET /members` with this query.
     init(
-        _ answer: GatewayClient.DecodedReply<MembersBody>,
+        _ answer: NodeClient.DecodedReply<MembersBody>,
         _ query: QueryText,
-        _ client: GatewayClient
+        _ client: NodeClient
     ) throws(PingctlError) {
         let incomplete = MemberList.incomplete(node: answer.body.viewer)
         if let isComplete = answer.body.complete {
@@ -27,8 +27,8 @@ enum MemberList {
 
     /// A warning for people who read the list; `nil` unless the list is known to be incomplete.
     static func warning(
-        about answer: GatewayClient.DecodedReply<MembersBody>,
-        _ client: GatewayClient
+        about answer: NodeClient.DecodedReply<MembersBody>,
+        _ client: NodeClient
     ) -> String? {
         let isComplete = answer.body.complete ?? (try? hasJoined(client))
         guard isComplete == false else { return nil }
@@ -40,7 +40,7 @@ enum MemberList {
     }
 
     /// Asks an older node; true also if the way to the node does not lead to `/readyz`.
-    private static func hasJoined(_ client: GatewayClient) throws(PingctlError) -> Bool {
+    private static func hasJoined(_ client: NodeClient) throws(PingctlError) -> Bool {
         do {
             let health = try client.ask("/readyz", for: HealthBody.self, accepting: [503])
             return health.body.reason != ReleasedWords.notJoined

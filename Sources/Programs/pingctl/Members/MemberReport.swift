@@ -10,7 +10,7 @@ enum MemberReport {
     /// - Returns: 0, 1 if there is no such member, or 2 if that is so for some of the names.
     static func show(
         _ names: [String],
-        _ clients: [GatewayClient],
+        _ clients: [NodeClient],
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
         var shown = 0
@@ -22,7 +22,7 @@ enum MemberReport {
             let gap = shown > 0 ? "\n" : ""
             do throws(PingctlError) {
                 if clients.count > 1 {
-                    let answers = try GatewayClient.askEach(clients, target, for: MemberBody.self)
+                    let answers = try NodeClient.askEach(clients, target, for: MemberBody.self)
                     let part = try session.showEach(answers) { shown in
                         let blocks = shown.map { "\($0.node)\n" + text($0.body, session.console) }
                         return gap + blocks.joined(separator: "\n")

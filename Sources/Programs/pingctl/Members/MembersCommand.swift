@@ -6,7 +6,7 @@ import GatewayAPI
 import JSONText
 
 /// `pingctl members`: GET /members, once or for every change.
-struct MembersCommand: GatewayCommand {
+struct MembersCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "members",
         abstract: "Shows the members of the cluster, as the node sees them.",
@@ -38,7 +38,7 @@ struct MembersCommand: GatewayCommand {
               pingctl members
               pingctl members web3
               pingctl members --state dead
-              pingctl members --state alive,suspect --name 'web-*'
+              pingctl members --state alive,suspect --name 'web*'
               pingctl members --meta zone=1a
               pingctl members --watch
               pingctl members -o ndjson | head -1
@@ -149,7 +149,7 @@ struct MembersCommand: GatewayCommand {
         if let lines = try output.format.lines() { return try write(lines, clients[0], session) }
         guard clients.count == 1 else {
             let target = "/members" + filter.text
-            let answers = try GatewayClient.askEach(clients, target, for: MembersBody.self)
+            let answers = try NodeClient.askEach(clients, target, for: MembersBody.self)
             for (client, answer) in zip(clients, answers) {
                 if let answer = try? answer.result.get() { warn(about: answer, client, session) }
             }
@@ -176,8 +176,8 @@ struct MembersCommand: GatewayCommand {
     }
 
     private func warn(
-        about answer: GatewayClient.DecodedReply<MembersBody>,
-        _ client: GatewayClient,
+        about answer: NodeClient.DecodedReply<MembersBody>,
+        _ client: NodeClient,
         _ session: CommandContext
     ) {
         MemberList.warning(about: answer, client).map(session.console.complain)
@@ -185,7 +185,7 @@ struct MembersCommand: GatewayCommand {
 
     private func write(
         _ lines: MemberLines,
-        _ client: GatewayClient,
+        _ client: NodeClient,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
         let lines = try lines.showing(service)
@@ -210,7 +210,7 @@ struct MembersCommand: GatewayCommand {
 
     /// Shows what changes, until it throws; `isDrawn`: as a whole screen.
     private func follow(
-        _ client: GatewayClient,
+        _ client: NodeClient,
         from first: MembersBody,
         isDrawn: Bool,
         _ table: inout MemberColumns,
@@ -243,7 +243,7 @@ struct MembersCommand: GatewayCommand {
     }
 
     private func show(
-        _ answer: GatewayClient.DecodedReply<MembersBody>,
+        _ answer: NodeClient.DecodedReply<MembersBody>,
         since last: MembersBody,
         _ table: inout MemberColumns,
         _ session: CommandContext
@@ -301,7 +301,7 @@ struct MemberColumns {
     /// A screen that is drawn over the one before: a line of counts, and as many members as fit.
     mutating func screen(
         _ members: MembersBody,
-        of server: GatewayURL,
+        of server: NodeURL,
         for console: Console
     ) -> String {
         if !hasCauses, members.members.contains(where: { $0.cause != nil }) {

@@ -66,7 +66,7 @@ struct OwnerCommand: NodeCommand {
         guard minMembers ?? 1 > 0 else { throw ValidationError("--min-members must be at least 1") }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         var query = QueryText(["key": key, "count": count.map { "\($0)" }])
         candidates.add(to: &query)
         let answer = try node.ask("/owner" + query.text, for: OwnerBody.self)

@@ -41,7 +41,7 @@ struct ReachabilityCommand: NodeCommand {
     /// How often the node is asked for what has ended.
     private static let interval = Duration.milliseconds(200)
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         node.pool.output = session.console
         let known = try node.ask("/members?state=alive,suspect", for: MembersBody.self).body
         guard known.complete != false else { throw .membersUnknown(node: known.viewer) }
@@ -54,7 +54,7 @@ struct ReachabilityCommand: NodeCommand {
     /// Reads new probes until each member has answered one or missed enough, or `--wait` is over.
     private func probe(
         _ names: [String],
-        _ node: GatewayClient,
+        _ node: NodeClient,
         _ session: CommandContext
     ) throws(PingctlError) -> Reachability {
         var reachability = Reachability(members: names)

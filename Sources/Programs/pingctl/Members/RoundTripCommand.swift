@@ -21,8 +21,8 @@ struct RoundTripCommand: TableCommand {
 
             EXAMPLES
               pingctl rtt
-              pingctl rtt node2
-              pingctl rtt node2 node3
+              pingctl rtt web2
+              pingctl rtt web2 web3
             """
     )
 
@@ -61,7 +61,7 @@ struct RoundTripCommand: TableCommand {
             environment: session.environment,
             acceptsNodeOption: true
         )
-        let client = GatewayClient.firstAnswering(clients)
+        let client = NodeClient.firstAnswering(clients)
         let known = try client.ask("/members", for: MembersBody.self).body
         guard session.knows([first, second].compactMap { $0 }, in: known) else { return .no }
         if let first, let second, let trip = try client.roundTrip(first, second, in: known) {
@@ -91,8 +91,8 @@ struct RoundTripCommand: TableCommand {
     private static func client(
         of name: String,
         in known: MembersBody,
-        _ clients: [GatewayClient]
-    ) throws(PingctlError) -> GatewayClient {
+        _ clients: [NodeClient]
+    ) throws(PingctlError) -> NodeClient {
         for client in clients.dropFirst() {
             if let own = try? client.ask("/self", for: SelfBody.self), own.body.name == name {
                 return client
@@ -100,7 +100,7 @@ struct RoundTripCommand: TableCommand {
         }
         let member = known.members.first { $0.name == name }
         let scheme = member?.tls == true ? "https://" : "http://"
-        guard let address = member?.http, let server = GatewayURL(scheme + address),
+        guard let address = member?.http, let server = NodeURL(scheme + address),
             case .web = server
         else { throw .noAPI(member: name) }
         var client = clients[0]
@@ -151,7 +151,7 @@ struct RoundTripCommand: TableCommand {
     }
 }
 
-extension GatewayClient {
+extension NodeClient {
     /// Asks for the round trip between two members.
     ///
     /// `nil` if the first one's own API may know more: the node is older than the question, or

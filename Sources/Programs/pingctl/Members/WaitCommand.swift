@@ -5,7 +5,7 @@ import Findings
 import GatewayAPI
 
 /// `pingctl wait`: GET /members and GET /status until the cluster is as a script needs it.
-struct WaitCommand: GatewayCommand {
+struct WaitCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "wait",
         abstract: "Waits until members are alive, or until all is well.",
@@ -69,7 +69,7 @@ struct WaitCommand: GatewayCommand {
             -> Body?
         {
             var request = client.request(target)
-            request.timeout = max(deadline - .now, .zero) + GatewayClient.grace
+            request.timeout = max(deadline - .now, .zero) + NodeClient.grace
             return try polling.next(request, for: type, isStoppable: false)?.body
         }
         while true {

@@ -12,7 +12,7 @@ struct BatchReceipts {
     private(set) var forgotten: Int = 0
 
     /// Waits until the copies are settled, at most for `timeout`.
-    init(of stored: BatchResultBody, lines: Int, at node: GatewayClient, within timeout: Duration)
+    init(of stored: BatchResultBody, lines: Int, at node: NodeClient, within timeout: Duration)
         throws(PingctlError)
     {
         body = stored
@@ -41,7 +41,7 @@ struct BatchReceipts {
     private static func copies(
         of id: String,
         to names: [String]?,
-        _ node: GatewayClient,
+        _ node: NodeClient,
         until end: ContinuousClock.Instant
     ) throws(PingctlError) -> [RecipientResultBody]? {
         while true {

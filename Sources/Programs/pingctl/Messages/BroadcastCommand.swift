@@ -35,7 +35,7 @@ struct BroadcastCommand: NodeCommand {
 
     func validate() throws { try message.requireContent() }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let upload = try message.payload().upload
         let answer = try node.ask("/broadcast", uploading: upload, for: BroadcastResultBody.self)
         let result = answer.body

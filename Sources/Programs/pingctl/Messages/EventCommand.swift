@@ -36,7 +36,7 @@ struct EventCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let answer = try node.askRecent(
             "/events/" + PercentEncoding.encode(name) + (coalesce ? "?coalesce=true" : ""),
             uploading: .bytes(try payload.bytes()),

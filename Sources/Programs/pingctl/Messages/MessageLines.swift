@@ -13,8 +13,8 @@ struct MessageLines: LineDestination {
 
     let unit: String = "messages"
     let resumption: String?
-    private let node: GatewayClient
-    private let order: SendOrderText
+    private let node: NodeClient
+    private let outgoing: SendRequestText
     private let poster: Poster
     private let key: String?
     /// The members of each line's object that say where and how it is sent.
@@ -22,25 +22,27 @@ struct MessageLines: LineDestination {
     private let target: String
     private var totals = LineTotals()
 
-    init(_ node: GatewayClient, _ order: SendOrderText, key: String?) {
+    init(_ node: NodeClient, _ outgoing: SendRequestText, key: String?) {
         self.node = node
-        self.order = order
+        self.outgoing = outgoing
         self.key = key
         poster = Poster(node)
-        resumption = key != nil && order.isDurable ? "another run sends only the rest" : nil
-        let members = order.recipients + (order.isBestEffort ? ["\"reliable\":false"] : [])
+        resumption = key != nil && outgoing.isDurable ? "another run sends only the rest" : nil
+        let members = outgoing.recipients + (outgoing.isBestEffort ? ["\"reliable\":false"] : [])
         address = Array(members.map { $0 + "," }.joined().utf8)
         let query = QueryText([
-            "timeout": order.timeout.text, "wait": order.wait,
-            "durable": order.isDurable ? "true" : nil, "ttl": order.ttl?.text,
-            "follow": order.follows ? "true" : nil, "topic": order.topic,
+            "timeout": outgoing.timeout.text, "wait": outgoing.wait,
+            "durable": outgoing.isDurable ? "true" : nil, "ttl": outgoing.ttl?.text,
+            "follow": outgoing.follows ? "true" : nil, "topic": outgoing.topic,
         ])
         target = "/send/batch" + query.text
     }
 
     var isInDoubt: Bool { poster.isInDoubt }
     var count: Int { totals.messages }
-    var exitStatus: ExitStatus { totals.exitStatus(waits: !order.isDurable || order.wait != nil) }
+    var exitStatus: ExitStatus {
+        totals.exitStatus(waits: !outgoing.isDurable || outgoing.wait != nil)
+    }
 
     /// Asks again while the node only needs time.
     func post(_ batch: LineBatch, complain: (String) -> Void) -> Answer? {
@@ -77,12 +79,12 @@ struct MessageLines: LineDestination {
         let stored: BatchResultBody = try result(in: answer, of: batch, complain: complain)
         var body: BatchResultBody = stored
         if answer.isReplay { totals.replayed = (totals.replayed ?? 0) + batch.count }
-        if answer.isReplay, order.wait != nil {
+        if answer.isReplay, outgoing.wait != nil {
             let receipts = try BatchReceipts(
                 of: stored,
                 lines: batch.count,
                 at: node,
-                within: order.timeout
+                within: outgoing.timeout
             )
             body = receipts.body
             if receipts.forgotten > 0 {
@@ -127,10 +129,10 @@ struct MessageLines: LineDestination {
     /// Whether a refusal will pass by itself.
     private func passes(_ problem: ProblemBody, after time: Duration) -> Bool {
         switch problem.code {
-        case "overloaded": time < order.timeout
+        case "overloaded": time < outgoing.timeout
         // The first request has the same timeout, and has begun earlier.
-        case "idempotency-key-in-flight": time < order.timeout + GatewayClient.grace
-        case "outbox-full": areAlive(problem.members ?? order.to)
+        case "idempotency-key-in-flight": time < outgoing.timeout + NodeClient.grace
+        case "outbox-full": areAlive(problem.members ?? outgoing.to)
         default: false
         }
     }

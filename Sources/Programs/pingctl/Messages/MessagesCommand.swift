@@ -102,7 +102,7 @@ struct MessagesCommand: TableCommand {
     }
 
     /// A message and the node whose inbox holds it; `json` is as the node sent it.
-    private typealias Entry = (node: GatewayURL, message: MessageBody, json: [UInt8])
+    private typealias Entry = (node: NodeURL, message: MessageBody, json: [UInt8])
 
     /// Shows the messages of several nodes: without `--follow` in the order of their time, else as
     /// they come.
@@ -168,9 +168,9 @@ final class InboxReader {
     static let pageLimit = 1_000
 
     private let command: MessagesCommand
-    private let client: GatewayClient
+    private let client: NodeClient
     /// Named in complaints, where there are several.
-    private let node: GatewayURL?
+    private let node: NodeURL?
     private let console: Console
     private var polling: Polling
     private var filter: MessageFilter
@@ -183,8 +183,8 @@ final class InboxReader {
 
     init(
         _ command: MessagesCommand,
-        _ client: GatewayClient,
-        of node: GatewayURL?,
+        _ client: NodeClient,
+        of node: NodeURL?,
         _ console: Console
     ) {
         self.command = command
@@ -200,11 +200,11 @@ final class InboxReader {
         polling = Polling(client, command.follow ? following : once)
     }
 
-    var server: GatewayURL { client.server }
+    var server: NodeURL { client.server }
     var nextDeadline: ContinuousClock.Instant? { isFinished ? nil : polling.nextDeadline }
 
     /// Returns the next page if it has come; complains of messages that are missing before it.
-    func nextPage(limit: Int) throws(PingctlError) -> GatewayClient.DecodedReply<MessagesBody>? {
+    func nextPage(limit: Int) throws(PingctlError) -> NodeClient.DecodedReply<MessagesBody>? {
         guard !isFinished else { return nil }
         do throws(PingctlError) {
             return try poll(limit: limit)
@@ -218,8 +218,7 @@ final class InboxReader {
         }
     }
 
-    private func poll(limit: Int) throws(PingctlError) -> GatewayClient.DecodedReply<MessagesBody>?
-    {
+    private func poll(limit: Int) throws(PingctlError) -> NodeClient.DecodedReply<MessagesBody>? {
         if let count = newest {
             place = try NewestMessages(client: client, filter: filter).start(count: count)
             newest = nil
@@ -275,7 +274,7 @@ struct MessageTable {
 
     /// Messages of several nodes: the first rows under a header, later ones under them.
     mutating func rendered(
-        _ messages: [(node: GatewayURL, message: MessageBody)],
+        _ messages: [(node: NodeURL, message: MessageBody)],
         for console: Console
     ) -> String {
         var time: Table.Cell = .blank

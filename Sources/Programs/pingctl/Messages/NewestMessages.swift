@@ -8,7 +8,7 @@ struct NewestMessages {
     private static let firstSpan: UInt64 = 1_000
     private static let growth: UInt64 = 8
 
-    let client: GatewayClient
+    let client: NodeClient
     let filter: MessageFilter
 
     /// Returns the number after which the newest `count` messages come.

@@ -43,7 +43,7 @@ struct ListOutboxCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let answer = try node.askRecent("/outbox", for: OutboxBody.self)
         session.show(answer.bytes, listing: "recipients") {
             session.console.table(
@@ -97,7 +97,7 @@ struct CancelOutboxCommand: NodeCommand {
         }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let answer = try node.askRecent(
             "/outbox/" + PercentEncoding.encode(name),
             method: "DELETE",

@@ -4,13 +4,13 @@ import GatewayAPI
 
 /// Posts the messages or jobs of `pingctl send`, and knows whether the node may have them.
 final class Poster {
-    let node: GatewayClient
+    let node: NodeClient
     /// Whether the node may have the last body, although it has not said so.
     private(set) var isInDoubt: Bool = false
     /// Whether the node has responded in this run.
     private(set) var hasConnected: Bool = false
 
-    init(_ node: GatewayClient) { self.node = node }
+    init(_ node: NodeClient) { self.node = node }
 
     /// Posts a body until `retry` is content; returns `nil` after SIGINT or SIGTERM.
     ///
@@ -25,7 +25,7 @@ final class Poster {
         var key: String? = key
         isInDoubt = false
         while !Signals.haveInterrupted {
-            var request = node.request(target, uploading: upload, waiting: GatewayClient.grace)
+            var request = node.request(target, uploading: upload, waiting: NodeClient.grace)
             request.fields = key.map { ["Idempotency-Key: \($0)"] } ?? []
             guard let answer: PostAnswer<Body> = perform(request) else { return nil }
             switch retry(answer) {
@@ -68,7 +68,7 @@ final class Poster {
 
 /// The node's response to a request of a `Poster`.
 struct PostAnswer<Body: Decodable & Equatable & Sendable> {
-    var result: Result<GatewayClient.DecodedReply<Body>, PingctlError>
+    var result: Result<NodeClient.DecodedReply<Body>, PingctlError>
     /// Whether the node has stored it for an earlier request with the same idempotency key.
     var isReplay: Bool = false
 }

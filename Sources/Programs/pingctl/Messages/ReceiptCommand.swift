@@ -25,7 +25,7 @@ struct ReceiptCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let answer = try node.ask("/send/" + PercentEncoding.encode(id), for: SendResultBody.self)
         session.show(answer.bytes) {
             DeliveryTable.rendered(answer.body.results, for: session.console)
@@ -79,7 +79,7 @@ extension SendResultBody {
     }
 }
 
-extension GatewayClient {
+extension NodeClient {
     /// Why a message has failed for a recipient, as the answer to `POST /send` says; `nil` if all
     /// have it.
     ///

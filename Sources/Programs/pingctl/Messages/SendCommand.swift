@@ -39,17 +39,18 @@ struct SendCommand: NodeCommand {
 
             EXAMPLES
               pingctl send --key ping --value 0
-              pingctl send --to node2 --to node3 --text 'hello there'
+              pingctl send --to web2 hello
+              pingctl send --to web2 --to web3 --text 'hello there'
               pingctl send --owner user-42 --text 'for user 42'
               pingctl send --owner job-7 --service worker --durable --follow --text go
               pingctl send --service api --text 'to each healthy instance'
               pingctl send --near 1 --meta role=cache --text 'to the nearest cache'
-              pingctl send --to node2 --json '{"job":17}' --best-effort
-              pingctl send --to node2 --topic mail --text welcome
-              pingctl send --to node2 --text pay --idempotency-key order-17
-              pingctl send --to node2 --text 'when you are back' --durable --ttl 72h
-              tar c notes | pingctl send --to node2 --file -
-              tail -f app.log | pingctl send --to node2 --lines
+              pingctl send --to web2 --json '{"job":17}' --best-effort
+              pingctl send --to web2 --topic mail --text welcome
+              pingctl send --to web2 --text pay --idempotency-key order-17
+              pingctl send --to web2 --text 'when you are back' --durable --ttl 72h
+              tar c notes | pingctl send --to web2 --file -
+              tail -f app.log | pingctl send --to web2 --lines
               pingctl send --queue orders --json '{"order":17}'
               pingctl send --queue mail --text remind --delay 2d --attempts 5
               pingctl send --queue mail --text welcome --attribute trace=4bf92f35
@@ -134,6 +135,11 @@ struct SendCommand: NodeCommand {
     @Flag(help: "Send each line of standard input, or of --file, as a message.")
     var lines: Bool = false
 
+    @Argument(
+        help: ArgumentHelp("The same as --text, after --to, --owner or --queue.", valueName: "text")
+    )
+    var shortText: String?
+
     @OptionGroup(title: "Message (exactly one kind)")
     var message: MessageOptions
 
@@ -146,7 +152,8 @@ struct SendCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func validate() throws {
+    mutating func validate() throws {
+        try takeShortText()
         if !lines { try message.requireContent() }
         guard !lines || [message.key, message.text, message.json].allSatisfy({ $0 == nil }) else {
             throw ValidationError("--lines reads standard input or --file; leave out the content")
@@ -187,6 +194,21 @@ struct SendCommand: NodeCommand {
         }
     }
 
+    /// Without a recipient the word may be meant as one, and must not go to all members as a text.
+    private mutating func takeShortText() throws {
+        guard let text = shortText.take() else { return }
+        guard !to.isEmpty || owner != nil || job.queue != nil else {
+            throw ValidationError(
+                "name the recipient with --to, or send the text to all members with --text"
+            )
+        }
+        guard message.text == nil else {
+            throw ValidationError("a message has one text; for more recipients repeat --to")
+        }
+        message.text = text
+        try message.validate()
+    }
+
     private func refuseOptionsOfMessages() throws {
         let anyWorker = "any worker may take a job"
         let stored = "a job is always stored on disk"
@@ -206,7 +228,7 @@ struct SendCommand: NodeCommand {
 
     private func add(
         to queue: String,
-        _ node: GatewayClient,
+        _ node: NodeClient,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
         let jobs = JobSender(
@@ -221,9 +243,9 @@ struct SendCommand: NodeCommand {
         return try sender.send(InputLines(message.file ?? "-"))
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         if let queue = job.queue { return try add(to: queue, node, session) }
-        let order = SendOrderText(
+        let outgoing = SendRequestText(
             to: to,
             owner: owner,
             near: near,
@@ -238,15 +260,15 @@ struct SendCommand: NodeCommand {
             topic: topic
         )
         if lines {
-            let destination = MessageLines(node, order, key: idempotencyKey)
+            let destination = MessageLines(node, outgoing, key: idempotencyKey)
             var sender = LineSender(to: destination, node.pool, session)
             return try sender.send(InputLines(message.file ?? "-"))
         }
-        let (target, upload) = order.request(carrying: try message.payload())
+        let (target, upload) = outgoing.request(carrying: try message.payload())
         var request: TransferRequest = node.request(
             target,
             uploading: upload,
-            waiting: GatewayClient.grace
+            waiting: NodeClient.grace
         )
         request.fields = idempotencyKey.map { ["Idempotency-Key: \($0)"] } ?? []
         do throws(PingctlError) {
@@ -274,84 +296,5 @@ struct SendCommand: NodeCommand {
             }
             throw error
         }
-    }
-}
-
-/// A message and its recipients, as POST /send wants them.
-struct SendOrderText {
-    /// Empty: every other member.
-    var to: [String]
-    /// Instead of names: the member that owns this key.
-    var owner: String?
-    /// Instead of names: so many of the nearest members.
-    var near: Int?
-    /// Instead of names: the members that have a healthy instance of this service.
-    var service: String?
-    /// Instead of names: the members that have these tags.
-    var tags: [(key: String, value: String)] = []
-    var isBestEffort: Bool
-    var timeout: Duration
-    /// `sent` or `delivered`; `nil`: the node's default.
-    var wait: String?
-    /// Whether the node keeps it on its disk until the recipients have it.
-    var isDurable = false
-    /// How long the node keeps it, at most; `nil`: the node's default.
-    var ttl: Duration?
-    /// Whether it goes to the next owner of its key, if the owner dies or leaves.
-    var follows: Bool = false
-    var topic: String?
-
-    /// The request's target and body.
-    func request(carrying payload: Payload) -> (target: String, upload: Upload) {
-        guard let content = payload.members else {
-            return ("/send" + query.text, payload.upload)
-        }
-        var members = [content, "\"reliable\":\(!isBestEffort)", "\"timeout\":\"\(timeout.text)\""]
-        if let wait { members.append("\"wait\":\"\(wait)\"") }
-        if isDurable { members.append("\"durable\":true") }
-        if let ttl { members.append("\"ttl\":\"\(ttl.text)\"") }
-        if follows { members.append("\"follow\":true") }
-        if let topic { members.append("\"topic\":" + Payload.quoted(topic)) }
-        let body = "{" + (members + recipients).joined(separator: ",") + "}"
-        return ("/send", .json(Array(body.utf8)))
-    }
-
-    /// The member `to` of a JSON body; empty for every other member.
-    var recipients: [String] {
-        var members: [String] = []
-        if !to.isEmpty {
-            members.append("\"to\":[\(to.map(Payload.quoted).joined(separator: ","))]")
-        }
-        if let choice { members.append("\"to\":" + choice) }
-        return members
-    }
-
-    /// The value of `to` that chooses members without their names; `nil` if there is no choice.
-    private var choice: String? {
-        let meta = tags.map { "\(Payload.quoted($0.key)):\(Payload.quoted($0.value))" }
-        let parts: [String?] = [
-            owner.map { "\"owner\":\(Payload.quoted($0))" }, near.map { "\"near\":\($0)" },
-            service.map { "\"service\":\(Payload.quoted($0))" },
-            tags.isEmpty ? nil : "\"meta\":{\(meta.joined(separator: ","))}",
-        ]
-        let given = parts.compactMap { $0 }
-        return given.isEmpty ? nil : "{\(given.joined(separator: ","))}"
-    }
-
-    private var query: QueryText {
-        var query = QueryText()
-        for name in to { query.append("to", name) }
-        if let owner { query.append("owner", owner) }
-        if let near { query.append("near", "\(near)") }
-        if let service { query.append("service", service) }
-        for tag in tags { query.append("meta." + tag.key, tag.value) }
-        query.append("reliable", "\(!isBestEffort)")
-        query.append("timeout", timeout.text)
-        if let wait { query.append("wait", wait) }
-        if isDurable { query.append("durable", "true") }
-        if let ttl { query.append("ttl", ttl.text) }
-        if follows { query.append("follow", "true") }
-        if let topic { query.append("topic", topic) }
-        return query
     }
 }

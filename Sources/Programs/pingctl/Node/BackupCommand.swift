@@ -5,7 +5,7 @@ import Glibc
 import Terminal
 
 /// `pingctl backup`: GET /backup.
-struct BackupCommand: GatewayCommand {
+struct BackupCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "backup",
         abstract: "Saves the node's data to a file, while the node runs.",

@@ -47,7 +47,7 @@ struct RotateKeysCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let before = try node.allKeys()
         guard before.body.complete else {
             _ = session.showRings(before)
@@ -75,12 +75,12 @@ private struct KeyRotation {
 
     /// The members and their keys before the first step.
     private let before: ClusterKeysBody
-    private let node: GatewayClient
+    private let node: NodeClient
     private let session: CommandContext
     private var table: Table
     private var isBegun = false
 
-    init(of before: ClusterKeysBody, at node: GatewayClient, _ session: CommandContext) {
+    init(of before: ClusterKeysBody, at node: NodeClient, _ session: CommandContext) {
         self.before = before
         self.node = node
         self.session = session
@@ -121,7 +121,7 @@ private struct KeyRotation {
 
     /// Shows one step; returns false if a member has not done it.
     private mutating func take(
-        _ answer: GatewayClient.DecodedReply<ClusterKeysBody>,
+        _ answer: NodeClient.DecodedReply<ClusterKeysBody>,
         _ step: String
     ) -> Bool {
         let body = answer.body
@@ -151,7 +151,7 @@ private struct KeyRotation {
     }
 }
 
-extension GatewayClient {
+extension NodeClient {
     /// The longest time that a node gives its members to answer.
     private static let longestTimeout = Duration.seconds(60)
 
@@ -206,7 +206,7 @@ extension GatewayClient {
 
 extension CommandContext {
     /// Shows which member has which keys.
-    func showRings(_ answer: GatewayClient.DecodedReply<ClusterKeysBody>) -> ExitStatus {
+    func showRings(_ answer: NodeClient.DecodedReply<ClusterKeysBody>) -> ExitStatus {
         show(answer.bytes, listing: "members") {
             console.table(
                 ["MEMBER", "ENCRYPTS WITH", "ALSO HAS", "REMARK"],
@@ -225,7 +225,7 @@ extension CommandContext {
     }
 
     /// Shows what the members have made of a change, and what may cut one off later.
-    func showChanged(_ answer: GatewayClient.DecodedReply<ClusterKeysBody>) -> ExitStatus {
+    func showChanged(_ answer: NodeClient.DecodedReply<ClusterKeysBody>) -> ExitStatus {
         show(answer.bytes, listing: "members") {
             console.table(
                 ["MEMBER", "STATUS", "REMARK"],
@@ -242,7 +242,7 @@ extension CommandContext {
     }
 
     /// Says what a change of all members' keys will not change, before it begins.
-    func announceKeyChange(at node: GatewayClient) throws(PingctlError) {
+    func announceKeyChange(at node: NodeClient) throws(PingctlError) {
         for sentence in try node.allKeys().body.undone ?? [] { console.complain(sentence) }
     }
 

@@ -38,7 +38,7 @@ struct KeysCommand: ParsableCommand {
 }
 
 /// `pingctl keys generate`: asks no node.
-struct GenerateKeyCommand: GatewayCommand {
+struct GenerateKeyCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "generate",
         abstract: "Makes a new random key, and prints it.",
@@ -94,7 +94,7 @@ struct InstallKeyCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let upload = Upload.json(try KeyFile.installation(of: file))
         guard !scope.all else {
             try session.announceKeyChange(at: node)
@@ -129,7 +129,7 @@ struct ListKeysCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         guard !all else { return session.showRings(try node.allKeys()) }
         session.show(try node.ask("/keys", for: KeysBody.self))
         return .done
@@ -163,7 +163,7 @@ struct RemoveKeyCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         guard !scope.all else {
             try session.announceKeyChange(at: node)
             return try session.showChanged(node.changeAllKeys(removing: id, isForced: scope.force))
@@ -201,7 +201,7 @@ struct UseKeyCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let upload = KeyFile.use(of: id)
         guard !scope.all else {
             try session.announceKeyChange(at: node)
@@ -213,7 +213,7 @@ struct UseKeyCommand: NodeCommand {
 }
 
 extension CommandContext {
-    fileprivate func show(_ answer: GatewayClient.DecodedReply<KeysBody>) {
+    fileprivate func show(_ answer: NodeClient.DecodedReply<KeysBody>) {
         show(answer.bytes, listing: "keys") {
             console.table(
                 ["ID", "PRIMARY", "BITS"],
@@ -223,7 +223,7 @@ extension CommandContext {
     }
 
     /// Shows the keys after a change, and complains if the change does not last.
-    fileprivate func showChanged(_ answer: GatewayClient.DecodedReply<KeysBody>) -> ExitStatus {
+    fileprivate func showChanged(_ answer: NodeClient.DecodedReply<KeysBody>) -> ExitStatus {
         show(answer)
         if !answer.body.saved {
             console.complain(

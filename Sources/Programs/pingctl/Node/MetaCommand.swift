@@ -45,7 +45,7 @@ struct GetMetaCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         session.show(try node.ask("/meta", for: MetaBody.self))
         return .done
     }
@@ -93,7 +93,7 @@ struct SetMetaCommand: NodeCommand {
         }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let body = JSONWriter.object { writer in
             for case let (key, value)? in tags.map(TagText.parts) {
                 writer.key(key)
@@ -127,7 +127,7 @@ struct UnsetMetaCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let body = JSONWriter.object { json in
             for key in keys {
                 json.key(key)
@@ -141,7 +141,7 @@ struct UnsetMetaCommand: NodeCommand {
 extension CommandContext {
     /// Sends the tags (PUT) or a merge patch of them (PATCH, RFC 7396), and shows the result.
     fileprivate func changeMeta(
-        of node: GatewayClient,
+        of node: NodeClient,
         _ method: String,
         _ body: [UInt8]
     ) throws(PingctlError) -> ExitStatus {
@@ -150,7 +150,7 @@ extension CommandContext {
             method: method,
             uploading: .json(body),
             for: MetaBody.self,
-            waiting: GatewayClient.grace
+            waiting: NodeClient.grace
         )
         show(answer)
         guard answer.body.told != false else {
@@ -164,7 +164,7 @@ extension CommandContext {
     }
 
     /// Shows the node's tags, one a line, and the room for more.
-    fileprivate func show(_ answer: GatewayClient.DecodedReply<MetaBody>) {
+    fileprivate func show(_ answer: NodeClient.DecodedReply<MetaBody>) {
         show(answer.bytes) {
             let meta = answer.body
             var rows: [[Table.Cell]] = []

@@ -7,7 +7,7 @@ import Terminal
 import TextForms
 
 /// `pingctl metrics`: GET /metrics.
-struct MetricsCommand: GatewayCommand {
+struct MetricsCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "metrics",
         abstract: "Shows the node's metrics, as Prometheus text, as a table or as JSON.",

@@ -29,7 +29,7 @@ struct SelfCommand: TableCommand {
             acceptsNodeOption: true
         )
         guard clients.count == 1 else {
-            let answers = try GatewayClient.askEach(clients, "/self", for: SelfBody.self)
+            let answers = try NodeClient.askEach(clients, "/self", for: SelfBody.self)
             return try session.showEach(answers) { shown in
                 shown.map { "\($0.node)\n" + SelfTable.rendered($0.body, for: session.console) }
                     .joined(separator: "\n")
@@ -116,11 +116,11 @@ struct HealthCommand: TableCommand {
     }
 
     private func askEach(
-        _ clients: [GatewayClient],
+        _ clients: [NodeClient],
         _ target: String,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
-        let answers = try GatewayClient.askEach(
+        let answers = try NodeClient.askEach(
             clients,
             target,
             for: HealthBody.self,

@@ -21,7 +21,7 @@ struct BenchCommand: NodeCommand {
 
             EXAMPLES
               pingctl bench
-              pingctl bench --to node2 --count 10000 --concurrency 8 --size 1000
+              pingctl bench --to web2 --count 10000 --concurrency 8 --size 1000
               pingctl bench --count 100 -o json
             """
     )
@@ -68,15 +68,15 @@ struct BenchCommand: NodeCommand {
         }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let order = SendOrderText(
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        let outgoing = SendRequestText(
             to: to,
             isBestEffort: bestEffort,
             timeout: connection.timeout
         )
         let payload = Payload.bytes(Array(repeating: UInt8(ascii: "x"), count: size.bytes))
-        let (target, upload) = order.request(carrying: payload)
-        var request = node.request(target, uploading: upload, waiting: GatewayClient.grace)
+        let (target, upload) = outgoing.request(carrying: payload)
+        var request = node.request(target, uploading: upload, waiting: NodeClient.grace)
         request.toleratesRepetition = true
         let run = BenchRun(node, request, count: count, concurrency: concurrency)
         node.pool.output = session.console
@@ -123,7 +123,7 @@ struct BenchCommand: NodeCommand {
 
 /// Sends the same message many times, some at once.
 final class BenchRun {
-    let client: GatewayClient
+    let client: NodeClient
     private let request: TransferRequest
     private let count: Int
     private let concurrency: Int
@@ -135,7 +135,7 @@ final class BenchRun {
     /// How often a message failed, by the sentence that says why.
     private(set) var failures: [String: Int] = [:]
 
-    init(_ client: GatewayClient, _ request: TransferRequest, count: Int, concurrency: Int) {
+    init(_ client: NodeClient, _ request: TransferRequest, count: Int, concurrency: Int) {
         self.client = client
         self.request = request
         self.count = count

@@ -23,7 +23,7 @@ struct PingCommand: TableCommand {
 
             EXAMPLES
               pingctl ping
-              pingctl ping --count 3 node2 node3
+              pingctl ping --count 3 web2 web3
               pingctl ping --interval 200ms -o ndjson
               pingctl ping --url http://10.0.0.1:8946 --url http://10.0.0.2:8946
             """
@@ -150,7 +150,7 @@ struct PingCommand: TableCommand {
 
     /// The members of the first round; complains if there are none.
     private func recipients(
-        _ client: GatewayClient,
+        _ client: NodeClient,
         _ session: CommandContext
     ) throws(PingctlError) -> [String] {
         let known = try client.ask("/members", for: MembersBody.self).body
@@ -174,7 +174,7 @@ struct PingCommand: TableCommand {
     /// `node` is the one that sent the ping, where there are several.
     private func show(
         _ verdict: PingTracker.Verdict,
-        of node: GatewayURL?,
+        of node: NodeURL?,
         _ session: CommandContext
     ) {
         guard let ping = verdict.ping, format != .json else { return }
@@ -220,7 +220,7 @@ private enum PingLine {
     static func json(
         _ verdict: PingTracker.Verdict,
         on ping: PingTracker.Ping,
-        through node: GatewayURL?
+        through node: NodeURL?
     ) -> [UInt8] {
         JSONWriter.object { json in
             if let node { json.member("node", "\(node)") }

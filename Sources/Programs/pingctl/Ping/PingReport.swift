@@ -7,7 +7,7 @@ struct PingReport {
     let tracker: PingTracker
     let elapsed: Duration
     /// The node that sent the pings, where there are several.
-    var node: GatewayURL?
+    var node: NodeURL?
 
     private var total: PingTracker.Tally {
         tracker.tallies.values.reduce(into: PingTracker.Tally()) { sum, tally in

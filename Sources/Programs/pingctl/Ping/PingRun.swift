@@ -13,9 +13,9 @@ final class PingRun {
     /// Values that no game reaches by counting from 0, and that a browser holds exactly.
     private static let values: Range<UInt64> = 1 << 32..<1 << 48
 
-    private let client: GatewayClient
+    private let client: NodeClient
     /// Named in the output, where there are several.
-    let node: GatewayURL?
+    let node: NodeURL?
     private let command: PingCommand
     /// Empty: in each round, every other member that is alive or suspect then.
     private let members: [String]
@@ -30,8 +30,8 @@ final class PingRun {
 
     init(
         _ command: PingCommand,
-        _ client: GatewayClient,
-        of node: GatewayURL?,
+        _ client: NodeClient,
+        of node: NodeURL?,
         members: [String],
         _ console: Console
     ) {
@@ -101,9 +101,9 @@ final class PingRun {
             sequence: round,
             value: .random(in: Self.values)
         )
-        let order = SendOrderText(to: [member], isBestEffort: false, timeout: client.timeout)
-        let (target, upload) = order.request(carrying: .keyValue(key: "ping", value: ping.value))
-        var request = client.request(target, uploading: upload, waiting: GatewayClient.grace)
+        let outgoing = SendRequestText(to: [member], isBestEffort: false, timeout: client.timeout)
+        let (target, upload) = outgoing.request(carrying: .keyValue(key: "ping", value: ping.value))
+        var request = client.request(target, uploading: upload, waiting: NodeClient.grace)
         request.toleratesRepetition = true
         tracker.send(ping, at: .now)
         deliveries.append(PingInFlight(ping: ping, transfer: try client.pool.start(request)))

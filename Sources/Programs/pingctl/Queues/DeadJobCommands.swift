@@ -43,7 +43,7 @@ struct DeadJobsCommand: NodeCommand {
         guard limit ?? 1 > 0 else { throw ValidationError("--limit must be at least 1") }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         var table = Table(
             header: ["ID", "REASON", "ATTEMPTS", "DIED", "BYTES", "PAYLOAD", "ERROR"],
             for: session.console,
@@ -111,7 +111,7 @@ struct RetryJobsCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         try choice.perform(.retry, node, session)
     }
 }
@@ -142,7 +142,7 @@ struct DiscardJobsCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         try choice.perform(.discard, node, session)
     }
 }
@@ -190,7 +190,7 @@ struct DeadJobChoice: ParsableArguments {
 
     func perform(
         _ action: Action,
-        _ node: GatewayClient,
+        _ node: NodeClient,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
         var status: ExitStatus = .done
@@ -217,7 +217,7 @@ struct DeadJobChoice: ParsableArguments {
         return result.done > 0 ? .partly : .no
     }
 
-    private func look(_ node: GatewayClient) throws(PingctlError) -> QueueBody {
+    private func look(_ node: NodeClient) throws(PingctlError) -> QueueBody {
         try node.askQueues(QueueNames.path(name), for: QueueBody.self).body
     }
 
@@ -225,7 +225,7 @@ struct DeadJobChoice: ParsableArguments {
     private func confirm(
         _ action: Action,
         of count: Int,
-        _ node: GatewayClient,
+        _ node: NodeClient,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus? {
         var count: Int = count
@@ -248,7 +248,7 @@ struct DeadJobChoice: ParsableArguments {
     /// Sends as many requests as it takes; the result has their sum.
     private func finish(
         _ action: Action,
-        _ node: GatewayClient
+        _ node: NodeClient
     ) throws(PingctlError) -> DeadJobsResultBody {
         var sum = DeadJobsResultBody(queue: name, done: 0, unknown: [], left: 0, after: nil)
         var rest: ArraySlice<String> = ids[...]
@@ -261,7 +261,7 @@ struct DeadJobChoice: ParsableArguments {
                 QueueNames.path(name) + "/" + action.rawValue,
                 uploading: .json(Array(body.utf8)),
                 for: DeadJobsResultBody.self,
-                waiting: GatewayClient.queueWorkTime
+                waiting: NodeClient.queueWorkTime
             ).body
             // The counts are another program's, and must not trap.
             sum.done &+= result.done

@@ -10,7 +10,7 @@ import GatewayAPI
 struct JobFeed {
     /// Jobs of one queue; there is at least one.
     struct Page {
-        let reply: GatewayClient.DecodedReply<LeasedJobsBody>
+        let reply: NodeClient.DecodedReply<LeasedJobsBody>
         let leases: JobLeases
     }
 
@@ -23,7 +23,7 @@ struct JobFeed {
     /// Whether `advance` has returned before it has looked at every queue.
     private var isCutShort: Bool = false
 
-    init(_ options: ConsumeCommand, _ client: GatewayClient, _ console: Console) {
+    init(_ options: ConsumeCommand, _ client: NodeClient, _ console: Console) {
         let links = options.worker.queues.map { QueueLink($0, options, client, console) }
         leases = links.map(JobLeases.init)
         polls = links.map(QueuePoll.init)
@@ -91,7 +91,7 @@ struct JobFeed {
 /// A request waits for jobs only after one that has found none. So a stop can give a waiting
 /// request up, and read the answer of any other, whose jobs would otherwise wait out their lease.
 private struct QueuePoll {
-    typealias Reply = GatewayClient.DecodedReply<LeasedJobsBody>
+    typealias Reply = NodeClient.DecodedReply<LeasedJobsBody>
 
     /// How long a node waits for a holder.
     private static let answerTime: Duration = .seconds(10)

@@ -128,7 +128,7 @@ final class JobLeases {
 
     func advance() {
         // Releasing does no more than the end of the lease, so it must not hold up a stop for ever.
-        let over: ContinuousClock.Instant = .now - GatewayClient.grace
+        let over: ContinuousClock.Instant = .now - NodeClient.grace
         leases = leases.filter { _, lease in
             [.extend, .acknowledge].contains(lease.report)
                 || lease.renewedAt + lease.duration > over && !lease.isLost

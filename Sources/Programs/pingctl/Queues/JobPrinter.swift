@@ -14,7 +14,7 @@ struct JobPrinter {
     private let limit: Int
     private var shown: Int = 0
 
-    init(_ options: ConsumeCommand, _ client: GatewayClient, _ session: CommandContext) {
+    init(_ options: ConsumeCommand, _ client: NodeClient, _ session: CommandContext) {
         self.session = session
         pool = client.pool
         limit = options.count ?? .max

@@ -133,7 +133,7 @@ struct JobSender {
 
     /// - `timeout`: how long a request is repeated.
     init(
-        _ node: GatewayClient,
+        _ node: NodeClient,
         target: String,
         attributes: String,
         key: String?,

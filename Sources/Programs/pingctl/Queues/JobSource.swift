@@ -86,13 +86,13 @@ final class JobSource: WorkSource {
     private static let attributePrefix: String = "PINGCTL_JOB_ATTRIBUTE_"
 
     private let options: ConsumeCommand
-    private let client: GatewayClient
+    private let client: NodeClient
     private let session: CommandContext
     private var feed: JobFeed
     /// The jobs whose command has ended.
     private var ended: Int = 0
 
-    init(_ options: ConsumeCommand, _ client: GatewayClient, _ session: CommandContext) {
+    init(_ options: ConsumeCommand, _ client: NodeClient, _ session: CommandContext) {
         self.options = options
         self.client = client
         self.session = session

@@ -28,7 +28,7 @@ struct CancelJobsCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         try choice.perform("cancel", on: "job", node, session) {
             "cancelled \(quantity($0, "job"))"
         }
@@ -59,7 +59,7 @@ struct RunJobsCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         try choice.perform("run", on: "delayed job", node, session) {
             "ended the delay of \(quantity($0, "job"))"
         }
@@ -86,7 +86,7 @@ struct JobChoice: ParsableArguments {
     func perform(
         _ action: String,
         on noun: String,
-        _ node: GatewayClient,
+        _ node: NodeClient,
         _ session: CommandContext,
         saying sentence: (Int) -> String
     ) throws(PingctlError) -> ExitStatus {
@@ -155,7 +155,7 @@ struct PurgeQueueCommand: NodeCommand {
 
     private var states: [State] { State.allCases.filter { state.isEmpty || state.contains($0) } }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         // A node that cannot purge must say so before a person is asked.
         _ = try node.steer(queue.path + "/jobs?state=running&limit=1", for: JobPageBody.self)
         let found: QueueBody = try node.askQueues(queue.path, for: QueueBody.self).body

@@ -48,7 +48,7 @@ struct ListJobsCommand: NodeCommand {
         guard limit ?? 1 > 0 else { throw ValidationError("--limit must be at least 1") }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let console: Console = session.console
         var table = Table(
             header: ["ID", "STATE", "ATTEMPTS", "AGE", "NOW", "PAYLOAD", "ERROR"],
@@ -84,8 +84,8 @@ struct ListJobsCommand: NodeCommand {
 
     /// Reads the jobs of each state in turn, up to `--limit` in all.
     private func readPages(
-        from node: GatewayClient,
-        _ take: (GatewayClient.DecodedReply<JobPageBody>) -> Void
+        from node: NodeClient,
+        _ take: (NodeClient.DecodedReply<JobPageBody>) -> Void
     ) throws(PingctlError) {
         var left: Int = limit ?? .max
         for state in State.allCases where self.state.isEmpty || self.state.contains(state) {
@@ -156,7 +156,7 @@ struct ShowJobCommand: NodeCommand {
         }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let answer = try node.steer(queue.path + "/jobs/" + id, for: JobBody.self)
         session.show(answer.bytes) {
             session.console.table(["", ""], Self.facts(of: answer.body))

@@ -12,7 +12,7 @@ struct QueueLink {
     let queue: String
     /// What `--lease` says; `nil`: the queue's setting counts.
     let lease: Duration?
-    let client: GatewayClient
+    let client: NodeClient
     let console: Console
     /// `HOST:PID`, by which the holder counts workers.
     let worker: String = "\(MachineName.current ?? "localhost"):\(getpid())"
@@ -20,7 +20,7 @@ struct QueueLink {
     let isDraining: Bool
     private let staying: FollowOptions
 
-    init(_ queue: String, _ options: ConsumeCommand, _ client: GatewayClient, _ console: Console) {
+    init(_ queue: String, _ options: ConsumeCommand, _ client: NodeClient, _ console: Console) {
         self.queue = queue
         self.client = client
         self.console = console
@@ -38,7 +38,7 @@ struct QueueLink {
         var request: TransferRequest = client.request(
             QueueNames.path(queue) + "/" + route + query.text,
             uploading: upload,
-            waiting: wait + GatewayClient.grace
+            waiting: wait + NodeClient.grace
         )
         request.toleratesRepetition = true
         return request

@@ -38,7 +38,7 @@ struct QueueArgument: ParsableArguments {
     func validate() throws { try QueueNames.check(name) }
 }
 
-extension GatewayClient {
+extension NodeClient {
     /// How long a node works on a request for many jobs.
     static let queueWorkTime: Duration = .seconds(10)
 

@@ -82,7 +82,7 @@ struct QueueSettingsCommand: NodeCommand {
         throw ValidationError("use either --\(name.rawValue) or --unset \(name.rawValue)")
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let members: [String] = Name.allCases.compactMap { name in
             (unset.contains(name) ? "null" : json(of: name)).map { "\"\(name.rawValue)\":\($0)" }
         }
@@ -141,7 +141,7 @@ struct PauseQueueCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         try queue.settings(changing: ["\"paused\":true"], node, session) { _ in
             "paused \(queue.name)\n"
         }
@@ -168,7 +168,7 @@ struct UnpauseQueueCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         try queue.settings(changing: ["\"paused\":null"], node, session) { _ in
             "unpaused \(queue.name)\n"
         }
@@ -179,7 +179,7 @@ extension QueueArgument {
     /// Patches the settings with these members of an object, if there are any, and shows them.
     fileprivate func settings(
         changing members: [String],
-        _ node: GatewayClient,
+        _ node: NodeClient,
         _ session: CommandContext,
         table: (QueueSettingsBody) -> String
     ) throws(PingctlError) -> ExitStatus {

@@ -101,7 +101,7 @@ struct ListQueuesCommand: NodeCommand {
 
     func validate() throws { if let name { try QueueNames.check(name) } }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let console: Console = session.console
         let all: QueuesBody
         if let name {
@@ -204,7 +204,7 @@ struct DrainQueuesCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let timeout: Duration = connection.givenTimeout ?? Self.usualTimeout
         let answer = try node.askQueues(
             "/jobs/drain" + QueryText(["timeout": timeout.text]).text,
@@ -248,7 +248,7 @@ struct ResumeQueuesCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let answer = try node.askQueues("/jobs/resume", uploading: .nothing, for: HoldingBody.self)
         session.show(answer.bytes) {
             answer.body.holding

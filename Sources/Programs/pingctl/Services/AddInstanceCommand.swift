@@ -75,7 +75,7 @@ struct AddInstanceCommand: NodeCommand {
         name.id = name.id ?? id
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let (answer, isNew) = try register(at: node)
         let own: OwnInstanceBody = answer.body
         session.show(answer)
@@ -96,22 +96,22 @@ struct AddInstanceCommand: NodeCommand {
         }
         let failure: String = "\(name) is not healthy after \(wait.text)"
         guard instance.replace, isNew else {
-            session.console.complain("\(failure), and stays registered: \(own.obstacle)")
+            session.console.complain("\(failure), and stays registered: \(own.failureReason)")
             return .partly
         }
         _ = try node.remove(name, wait: Self.round, endStreams: nil)
         session.console.complain(
-            "\(failure), so it is removed and replaces nothing: \(own.obstacle)"
+            "\(failure), so it is removed and replaces nothing: \(own.failureReason)"
         )
         return .no
     }
 
     /// Repeats the registration until it is settled, so that it does not expire during the wait.
     private func register(
-        at node: GatewayClient
-    ) throws(PingctlError) -> (GatewayClient.DecodedReply<OwnInstanceBody>, isNew: Bool) {
+        at node: NodeClient
+    ) throws(PingctlError) -> (NodeClient.DecodedReply<OwnInstanceBody>, isNew: Bool) {
         func put(replacing: Bool, wait: Duration) throws(PingctlError)
-            -> GatewayClient.DecodedReply<OwnInstanceBody>
+            -> NodeClient.DecodedReply<OwnInstanceBody>
         {
             let body: [UInt8] = instance.body(address: address, ttl: ttl, replacing: replacing)
             return try node.register(name, body, wait: wait)
@@ -180,7 +180,7 @@ struct RemoveInstanceCommand: NodeCommand {
         }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let answer = try node.remove(name, wait: wait, endStreams: endStreams)
         session.show(answer)
         guard answer.body.open > 0 else { return .done }
@@ -190,7 +190,7 @@ struct RemoveInstanceCommand: NodeCommand {
 }
 
 extension CommandContext {
-    fileprivate func show(_ answer: GatewayClient.DecodedReply<OwnInstanceBody>) {
+    fileprivate func show(_ answer: NodeClient.DecodedReply<OwnInstanceBody>) {
         show(answer.bytes) {
             InstanceRows.text([answer.body.instance], of: answer.body.service, console)
         }

@@ -52,7 +52,7 @@ struct DrainCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let query = QueryText(["persist": persist ? "true" : nil, "endStreams": endStreams?.text])
         let body: DrainBody = try node.change(name, "drain", query, wait, session)
         guard body.instance.health == "draining" else {
@@ -104,7 +104,7 @@ struct ResumeCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let health = try node.change(name, "resume", QueryText(), wait, session).instance.health
         guard health != "healthy" else { return .done }
         guard health != "draining" else {
@@ -116,7 +116,7 @@ struct ResumeCommand: NodeCommand {
     }
 }
 
-extension GatewayClient {
+extension NodeClient {
     /// Drains or resumes instances of the node, and shows them.
     fileprivate func change(
         _ name: InstanceArgument,
@@ -172,7 +172,7 @@ struct RetireServiceCommand: NodeCommand {
         }
     }
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let target = "/services/\(name)/retire"
         let answer = try node.askRecent(target, method: "POST", for: RetirementBody.self)
         session.show(answer.bytes) { answer.body.retired ? "\(name) is retired\n" : "" }

@@ -130,7 +130,7 @@ extension InstanceArgument: ExpressibleByArgument {
 }
 
 /// The requests about one registered instance.
-extension GatewayClient {
+extension NodeClient {
     /// How long a node may need to tell the members of a change, after the wait that it was given.
     static let announcementTime: Duration = .seconds(1)
 
@@ -177,5 +177,5 @@ extension OwnInstanceBody {
     var isServing: Bool { instance.health == "healthy" && nextTarget == nil }
 
     /// Why the instance does not serve, as a sentence of the node.
-    var obstacle: String { checkFailure ?? instance.reason ?? "No check has ended yet." }
+    var failureReason: String { checkFailure ?? instance.reason ?? "No check has ended yet." }
 }

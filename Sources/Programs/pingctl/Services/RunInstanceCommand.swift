@@ -8,7 +8,7 @@ import ServiceRouting
 import TextForms
 
 /// `pingctl run`: a command as an instance of a service, from its start to its end.
-struct RunInstanceCommand: GatewayCommand {
+struct RunInstanceCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "run",
         abstract: "Runs a command as an instance of a service, and drains it before it stops.",
@@ -127,7 +127,7 @@ struct RunInstanceCommand: GatewayCommand {
 
     func perform(_ session: CommandContext) throws(PingctlError) -> ExitStatus {
         try CommandRun.check(command[0], path: session.environment["PATH"])
-        let node: GatewayClient = try connection.client(environment: session.environment)
+        let node: NodeClient = try connection.client(environment: session.environment)
         let address: SocketAddress = try unusedAddress()
         var registration = RunRegistration(self, at: address, node, session.console)
         // Before the command starts, so that a refusal starts nothing.
@@ -255,12 +255,12 @@ struct RunInstanceCommand: GatewayCommand {
             console.complain("\(registration.name) was replaced by \(successor)")
             // After another code, a supervisor would start the old version again.
             return 0
-        case .unhealthy(let obstacle):
+        case .unhealthy(let failureReason):
             console.complain(
                 "\(command[0]) was not healthy at \(registration.address) after \(wait.text) "
-                    + "(--wait)\(unreplaced): \(obstacle)"
+                    + "(--wait)\(unreplaced): \(failureReason)"
             )
-            if obstacle.contains("status 400") {
+            if failureReason.contains("status 400") {
                 console.complain("if it accepts only its public name, give that with --check-host")
             }
             return ExitStatus.no.rawValue

@@ -23,7 +23,7 @@ struct RunRegistration {
     private(set) var hasServed: Bool = false
     private let id: RunID
     private let options: RunInstanceCommand
-    private let node: GatewayClient
+    private let node: NodeClient
     private let console: Console
     private var mustReplace: Bool
     /// When the node last took the instance for a new one; `nil` before its first response.
@@ -38,7 +38,7 @@ struct RunRegistration {
     init(
         _ options: RunInstanceCommand,
         at address: SocketAddress,
-        _ node: GatewayClient,
+        _ node: NodeClient,
         _ console: Console
     ) {
         var options: RunInstanceCommand = options
@@ -142,7 +142,7 @@ struct RunRegistration {
             return .replaced(by: successor.text)
         }
         guard own.isServing else {
-            return !hasServed && age >= options.wait ? .unhealthy(own.obstacle) : nil
+            return !hasServed && age >= options.wait ? .unhealthy(own.failureReason) : nil
         }
         if mustReplace, !Signals.haveInterrupted {
             // A node that looks for its cluster lists nothing; the guess of `register` then counts.

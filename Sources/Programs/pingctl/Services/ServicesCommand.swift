@@ -58,7 +58,7 @@ struct ListServicesCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: GatewayClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         guard let name else {
             let answer = try node.askRecent("/services", for: ServicesBody.self)
             Self.show(answer.body.services, answer.bytes, listing: "services", node, session)
@@ -74,12 +74,12 @@ struct ListServicesCommand: NodeCommand {
         return answer.body.healthy > 0 ? .done : .no
     }
 
-    /// Asks for the figures of requests only if a table is shown.
+    /// Asks for the statistics of requests only if a table is shown.
     private static func show(
         _ services: [ServiceBody],
         _ bytes: [UInt8],
         listing field: String,
-        _ node: GatewayClient,
+        _ node: NodeClient,
         _ session: CommandContext
     ) {
         var traffic = TrafficColumns(nil)

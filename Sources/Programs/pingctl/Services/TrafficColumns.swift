@@ -2,7 +2,7 @@
 
 import GatewayAPI
 
-/// The figures of `GET /traffic` in the table of `pingctl services`.
+/// The statistics of `GET /traffic` in the table of `pingctl services`.
 struct TrafficColumns {
     static let header: [String] = ["RATE", "ERRORS", "P99"]
     /// Members that a remark names.
@@ -12,7 +12,7 @@ struct TrafficColumns {
     /// By service, member and id.
     private var rows: [[String?]: TrafficBody.Row] = [:]
 
-    /// `body` is `nil` if the node has given no figures, like an observer or an earlier release.
+    /// `body` is `nil` if the node has given no statistics, like an observer or an earlier release.
     init(_ body: TrafficBody?) {
         self.body = body
         for row in body?.instances ?? [] { rows[[row.service, row.member, row.id]] = row }

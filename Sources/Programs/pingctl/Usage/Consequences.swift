@@ -64,13 +64,13 @@ struct Consequences {
 
     /// The consequences that a node describes at `target`; an older node cannot.
     init<Body: APIBody>(
-        asking node: GatewayClient,
+        asking node: NodeClient,
         _ target: String,
         for type: Body.Type,
         _ describe: (Body, inout Consequences) -> Void
     ) throws(PingctlError) {
         do throws(PingctlError) {
-            let answer = try node.ask(target, for: type, waiting: GatewayClient.grace)
+            let answer = try node.ask(target, for: type, waiting: NodeClient.grace)
             self.answer = answer.bytes
             describe(answer.body, &self)
         } catch {

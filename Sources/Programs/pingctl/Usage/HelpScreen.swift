@@ -5,6 +5,31 @@ enum HelpScreen {
     /// The width of a usual terminal.
     static let columns = 80
 
+    /// The answer to `pingctl -h`: the commands of daily work, on a terminal of 80 by 24.
+    static let short: String = """
+        Shows and steers a pingd cluster, through the node at 127.0.0.1:8946 or --url.
+
+        See the cluster
+          pingctl status                          Is all well? If not, what to do
+          pingctl members                         Who is alive, dead or has left
+          pingctl history --since 1h              What has changed, and why
+          pingctl doctor                          Test the links between the members
+        Serve sites
+          pingctl services                        Healthy instances, rates and errors
+          pingctl run --service api -- <command>  Run or deploy an instance
+          pingctl certificates                    The certificate of each site
+        Have work done
+          pingctl send --queue orders 17          Add a job to a queue
+          pingctl queues                          What waits, runs and has failed
+          pingctl consume --queue orders -- cat   Run a command for each job
+        Tell other members
+          pingctl send --to web2 hello            Send a message
+          pingctl messages                        What this node has received
+          pingctl events                          Follow members and messages live
+
+        All commands: pingctl help. Options and examples: pingctl help <command>.
+        """
+
     /// Puts `[<options>]` into the line of usage in place of the options, if the line is too long.
     ///
     /// The parser breaks all other lines.

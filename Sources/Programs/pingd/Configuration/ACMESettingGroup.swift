@@ -7,7 +7,7 @@ import TLS
 import Terminal
 import TextForms
 
-/// The authority from which a gateway gets its certificates.
+/// The CA from which a gateway gets its certificates.
 enum ACMESettingGroup: SettingGroup {
     private static let secretBytes: Int = 16
     private static let fileLimit: Int = 4_096
@@ -16,23 +16,23 @@ enum ACMESettingGroup: SettingGroup {
         Setting("public-acme", \.acme.email, .optional(.value("email", email))).reloadable
             .help(
                 "Get and renew a certificate for each published or redirected host that has none "
-                    + "in --public-cert. With this you agree to the authority's terms. Needs "
+                    + "in --public-cert. With this you agree to the CA's terms. Needs "
                     + "--data-dir, and port 80."
             ),
         Setting("public-acme-directory", \.acme.directory, .optional(.value("url", directory)))
             .reloadable
             .help(
-                "The authority's directory, or staging for the trials of Let's Encrypt. Trusted "
+                "The CA's directory, or staging for the trials of Let's Encrypt. Trusted "
                     + "certificates stay in service during a trial. (default: Let's Encrypt)"
             ),
         Setting("public-acme-ca", \.acme.authorities, .certificates).reloadable
-            .help("Trust only the CAs in this file for that authority. (default: the system's)"),
+            .help("Trust only the CAs in this file for that CA. (default: the system's)"),
         Setting("public-acme-eab-file", \.acme.binding, .optional(.value("file", binding)))
             .reloadable
             .help("File with the key id and the HMAC key of an external account binding."),
         Setting("public-acme-profile", \.acme.profile, .optional(.line("name", limitBytes: 64)))
             .reloadable
-            .help("The authority's kind of certificate, such as shortlived. (default: its own)"),
+            .help("The CA's kind of certificate, such as shortlived. (default: its own)"),
         Setting("public-acme-secret-file", \.acme.secrets, .optional(.value("file", secrets)))
             .reloadable
             .help(
@@ -128,7 +128,7 @@ extension Configuration {
         guard Set(publicListeners.map(\.isSecure)).count == 2 else {
             throw refusal(
                 of: ["public-acme"],
-                "needs a listener for the authority's challenge, and one with TLS",
+                "needs a listener for the CA's challenge, and one with TLS",
                 nextStep: "add --public-listen :80 --public-listen https://:443"
             )
         }
@@ -161,7 +161,7 @@ extension Configuration {
         let host = ACMESettings.host(ofDirectory: url) ?? ""
         settings.isPublic =
             host.hasSuffix(".letsencrypt.org")
-            || acme.authorities == nil && HostObstacle(of: host, atPublicAuthority: true) == nil
+            || acme.authorities == nil && HostFailure(of: host, atPublicAuthority: true) == nil
         if settings.isPublic { try refuseExample(email, at: url) }
         settings.binding = acme.binding
         settings.profile = acme.profile
@@ -185,7 +185,7 @@ extension Configuration {
         else { return }
         throw refusal(
             of: ["public-acme"],
-            "\(email.quoted) is only an example, which public authorities refuse",
+            "\(email.quoted) is only an example, which public CAs refuse",
             nextStep: "write your own address"
         )
     }

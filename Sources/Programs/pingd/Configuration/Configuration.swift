@@ -41,7 +41,7 @@ struct Configuration: Sendable {
 
     var observing = Observing()
 
-    /// The settings of the gateway, except for those that `gatewaySettings` adds.
+    /// The settings of the API server, except for those that `gatewaySettings` adds.
     var gateway = GatewaySettings(version: ProgramVersion.text)
     var http = HTTPAddress.tcp(.http)
     var httpTokens: TokenFile.Content?
@@ -260,7 +260,7 @@ extension Configuration {
         return JobTag(holdsQueues ? .holding : .draining, run: Self.run)
     }
 
-    /// The settings to start the gateway with.
+    /// The settings to start the API server with.
     var gatewaySettings: GatewaySettings {
         var settings = gateway
         settings.listen = http.listen
@@ -308,7 +308,7 @@ extension Configuration {
         return limits
     }
 
-    /// The tags, and where the API listens as far as that is known before the start; the gateway
+    /// The tags, and where the API listens as far as that is known before the start; the API server
     /// adds the rest.
     var announcedMetadata: [UInt8] { metadata(announcing: announcement) }
 

@@ -31,7 +31,7 @@ enum PublicCertificates {
         case withoutCertificate
         /// A directory with keys, and with no file that is known as their certificate.
         case unknownLayout
-        /// No site's certificate: parameters, an authority, a chain.
+        /// No site's certificate: parameters, a CA, a chain.
         case stray
         /// A directory of the setting itself that has neither a certificate nor a problem.
         case emptyFolder
@@ -71,7 +71,7 @@ enum PublicCertificates {
         if let problem = failed?.problem, found.allSatisfy({ $0.files == nil }) {
             throw SettingError(quoting: problem, ofTarget: true)
         }
-        // Clients that name no host get the first certificate, which must not be an authority's.
+        // Clients that name no host get the first certificate, which must not be a CA's.
         let isStray: (Entry) -> Bool = { strayStems.contains($0.stem) }
         return found.filter { !isStray($0) } + found.filter(isStray)
     }

@@ -19,7 +19,7 @@ enum TLSSettings: SettingGroup {
             .help("File with the private key, if the certificate's file does not contain it."),
         Setting("http-tls-client-ca", \.tls.clientAuthorities, .certificates).reloadable
             .help(
-                "Admit only clients with a certificate of an authority in this file. To limit a "
+                "Admit only clients with a certificate of a CA in this file. To limit a "
                     + "client, list its permissions after the name in its certificate: "
                     + "\"grafana read\"."
             ),
@@ -34,7 +34,7 @@ extension SettingKind where Value == CertificateFile? {
 }
 
 extension CertificateFile {
-    /// Room for all authorities that a system trusts.
+    /// Room for all CAs that a system trusts.
     private static let limitBytes = 1 << 20
 
     static func read(path: String) throws(SettingError) -> CertificateFile {
@@ -87,7 +87,7 @@ struct TLSFiles {
 extension Configuration {
     static var now: Int64 { WallClock.microseconds / 1_000_000 }
 
-    /// Checks the files of TLS, and makes of them what the gateway and the proxy use.
+    /// Checks the files of TLS, and makes of them what the API server and the proxy use.
     mutating func prepareTLS() throws(StartFailure) {
         if let certificate = tls.certificate {
             let files = ServerFiles(

@@ -150,7 +150,7 @@ enum HTTPAddress: Equatable, Sendable {
 }
 
 extension HTTPAddress {
-    /// The address as the gateway takes it.
+    /// The address as the API server takes it.
     var listen: GatewaySettings.Listen {
         switch self {
         case .tcp(let address): .tcp(host: address.address, port: address.port)

@@ -44,13 +44,13 @@ extension Daemon {
     func warnOfPublicFiles(in configuration: Configuration) {
         let hosts: [String] = configuration.hostsWithoutCertificate
         if let acme = configuration.published.acme {
-            let obstacles = Dictionary(grouping: hosts) { acme.obstacle(for: $0) }
-            for case (let obstacle?, let hosts) in obstacles {
+            let failureReasons = Dictionary(grouping: hosts) { acme.failureReason(for: $0) }
+            for case (let failureReason?, let hosts) in failureReasons {
                 logger.warning(
                     "published hosts get no certificate",
                     metadata: [
-                        "hosts": "\(Self.names(hosts))", "reason": "\(obstacle.reason)",
-                        "advice": "\(obstacle.advice)",
+                        "hosts": "\(Self.names(hosts))", "reason": "\(failureReason.reason)",
+                        "advice": "\(failureReason.advice)",
                     ]
                 )
             }

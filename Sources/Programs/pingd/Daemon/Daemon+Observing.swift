@@ -8,12 +8,12 @@ import Logging
 import Memberlist
 import Reactor
 
-/// Runs an observer and its gateway (`--observe`), in the place of a node.
+/// Runs an observer and its API server (`--observe`), in the place of a node.
 extension Daemon {
     /// How long requests may take that are open when the end begins.
     private static let observerGrace: Duration = .seconds(5)
 
-    /// Returns after SIGTERM or SIGINT; throws if the gateway cannot start.
+    /// Returns after SIGTERM or SIGINT; throws if the API server cannot start.
     func observe(
         _ settings: ObserverSettings,
         _ journal: JournalStore?

@@ -161,7 +161,7 @@ extension Daemon {
         throw .configuration(quoting: "meta: \(reason)")
     }
 
-    /// Updates the gateway, which keeps its address: that address must not become open to all.
+    /// Updates the API server, which keeps its address: that address must not become open to all.
     func apply(
         _ next: Configuration,
         to gateway: Gateway,

@@ -11,7 +11,7 @@ import Memberlist
 import Reactor
 import TLS
 
-/// Runs a node and its gateway from the start to the end.
+/// Runs a node and its API server from the start to the end.
 struct Daemon: Sendable {
     /// The time limit for leaving the cluster.
     private static let leaveTimeout = Duration.seconds(5)
@@ -40,7 +40,7 @@ struct Daemon: Sendable {
             defer { accessLog.finish(within: .milliseconds(500)) }
             let journal = try openJournal()
             let result = await run(journal)
-            // The journal closes last, so that it keeps what node and gateway still write.
+            // The journal closes last, so that it keeps what node and API server still write.
             await journal?.close()
             return result
         } catch {
@@ -81,7 +81,7 @@ struct Daemon: Sendable {
         warnOfOversights()
     }
 
-    /// Starts the node with the gateway's core as its delegate, and then the listeners.
+    /// Starts the node with the API server's core as its delegate, and then the listeners.
     private func start(_ journal: JournalStore?) async throws(StartFailure) -> (Node, Gateway) {
         try makeKeyring()
         var parts = GatewayParts(feed: try await makeFeed(journal))

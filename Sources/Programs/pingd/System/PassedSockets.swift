@@ -64,8 +64,8 @@ struct PassedSockets: Equatable, Sendable {
 
 /// Checks whether the HTTP API can listen on its address, before the node starts.
 ///
-/// The gateway starts after the node. Without this check a wrong address would end the program only
-/// after the cluster had seen the node join.
+/// The API server starts after the node. Without this check a wrong address would end the program
+/// only after the cluster had seen the node join.
 enum ListenCheck {
     /// Throws if the address is taken, or if this user may not have it.
     static func check(_ address: HTTPAddress, of role: ListenerRole = .api) throws(StartFailure) {
@@ -78,7 +78,7 @@ enum ListenCheck {
             case EADDRINUSE: error = .addressInUse("\(address)")
             case EACCES, EPERM: error = .permissionDenied("\(address)")
             case EADDRNOTAVAIL: error = .addressNotAvailable("\(address)")
-            // The gateway reports all other errors when it starts.
+            // The API server reports all other errors when it starts.
             default: return
             }
         case .unix(let path):

@@ -67,21 +67,30 @@ import Testing
     @Test func `a request to test what is no member sends nothing there`() async throws {
         try await Self.withCluster(["one", "two"]) { stations in
             let address = stations[0].node.boundAddress
-            let request = TrialRequest(["one", address], isThorough: false, limit: .seconds(2))
-            let order = CallOrder("two", "pingd.test", body: request.encoded, timeout: .seconds(20))
-            let reply = try await order.reply(atMost: 1_024, by: stations[0].node.call)
-            let trials = [reply.prefix(15), reply.suffix(15)].map { LinkTrial(Array($0)) }
-            #expect(trials[0]?.small.sent == 24 && trials[1] == LinkTrial())
+            let request = LinkTestRequest(["one", address], isThorough: false, limit: .seconds(2))
+            let outgoing = OutgoingCall(
+                "two",
+                "pingd.test",
+                body: request.encoded,
+                timeout: .seconds(20)
+            )
+            let reply = try await outgoing.reply(atMost: 1_024, by: stations[0].node.call)
+            let linkTests = [reply.prefix(15), reply.suffix(15)].map { LinkTest(Array($0)) }
+            #expect(linkTests[0]?.small.sent == 24 && linkTests[1] == LinkTest())
         }
     }
 
     @Test func `a request that is cut short, or names too many, is malformed`() {
-        let request = TrialRequest(["web1", "wéb2"], isThorough: true, limit: .milliseconds(1_500))
-        #expect(TrialRequest(request.encoded) == request)
-        #expect(TrialRequest(Array(request.encoded.dropLast())) == nil)
-        #expect(TrialRequest([0, 0]) == nil)
-        #expect(TrialRequest([0, 0, 0] + Array(repeating: 0, count: 65)) == nil)
-        #expect(TrialRequest([0, 255, 255])?.size.limit == TrialSize.longest)
+        let request = LinkTestRequest(
+            ["web1", "wéb2"],
+            isThorough: true,
+            limit: .milliseconds(1_500)
+        )
+        #expect(LinkTestRequest(request.encoded) == request)
+        #expect(LinkTestRequest(Array(request.encoded.dropLast())) == nil)
+        #expect(LinkTestRequest([0, 0]) == nil)
+        #expect(LinkTestRequest([0, 0, 0] + Array(repeating: 0, count: 65)) == nil)
+        #expect(LinkTestRequest([0, 255, 255])?.size.limit == LinkTestSize.longest)
     }
 
     @Test func `a node that ended is found by status and doctor, with the cause`() async throws {
@@ -101,7 +110,7 @@ import Testing
     /// A node with the members `old`, `odd` and `mute`, whose calls a test answers.
     private static func ask(
         _ line: String,
-        _ call: @escaping @Sendable (CallOrder, @escaping CallListener) -> CallHandle
+        _ call: @escaping @Sendable (OutgoingCall, @escaping CallListener) -> CallHandle
     ) async throws -> TestResponse {
         let node = ScriptedNode()
         node.script.withLock { script in
@@ -121,8 +130,8 @@ import Testing
     @Test func `members that answer nothing, or nonsense, are one line each`()
         async throws
     {
-        let answer = try await Self.ask("GET /doctor?timeout=200ms") { order, listener in
-            switch order.member {
+        let answer = try await Self.ask("GET /doctor?timeout=200ms") { outgoing, listener in
+            switch outgoing.member {
             case "old": listener(.reply(.unknownMethod, body: [], isStreamed: false))
             case "odd": listener(.reply(.ok, body: Array("{nonsense".utf8), isStreamed: false))
             default: listener(.ended(.deadline))

@@ -6,11 +6,11 @@ import Memberlist
 import TestSupport
 import Testing
 
-/// A node examines itself, though no client asks for its status.
+/// A node checks itself, though no client asks for its status.
 @Suite(.scoped) struct FindingHistoryTests {
     @Test func `the history shows when a finding began and ended`() async throws {
         var settings = GatewaySettings(version: "9.8.7")
-        settings.examinationInterval = .milliseconds(50)
+        settings.selfCheckInterval = .milliseconds(50)
         let port = TestPort.next()
         let early = try await Station.start("early", gateway: settings, join: ["127.0.0.1:\(port)"])
         func waitFor(_ type: String) throws {

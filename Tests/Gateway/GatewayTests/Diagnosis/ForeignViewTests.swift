@@ -53,11 +53,11 @@ import Wire
             )
         }
         let roster = MemberSnapshot(version: 1, localName: "pingd", members: members)
-        let figures = await withCheckedContinuation { continuation in
+        let statistics = await withCheckedContinuation { continuation in
             services.access.report { continuation.resume(returning: $0) }
         }
-        let examined = SelfExamination.Result(
-            report: try #require(figures),
+        let examined = SelfCheck.Result(
+            report: try #require(statistics),
             roster: roster,
             troubles: [],
             node: NodeFacts(name: "asker"),
@@ -72,11 +72,18 @@ import Wire
             limit: .seconds(3),
             seed: 1
         )
-        var trial = LinkTrial()
-        (trial.small, trial.connection, trial.bulk) = (PacketTally(sent: 24), .answered, .answered)
+        var linkTest = LinkTest()
+        (linkTest.small, linkTest.connection, linkTest.bulk) = (
+            PacketTally(sent: 24), .answered, .answered
+        )
         var report = DoctorReport()
         report.add(.init(answers: [.init(member: members[0], view: .success(view))]), known: roster)
-        report.add(.success(["go1": trial, "go2": trial]), of: "pingd", to: &run, isSecond: false)
+        report.add(
+            .success(["go1": linkTest, "go2": linkTest]),
+            of: "pingd",
+            to: &run,
+            isSecond: false
+        )
         return report.body(run.conclusion(), own: examined, ClusterView(members: nil)).findings
             .map { "\($0.code): \($0.summary)" }
     }

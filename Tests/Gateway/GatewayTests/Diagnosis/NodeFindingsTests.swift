@@ -13,13 +13,13 @@ import Testing
 
 /// What a node finds out about itself.
 @Suite(.scoped) struct NodeFindingsTests {
-    /// What an examination reads, so that the tests cover the names of the counters too.
+    /// What a self-check reads, so that the tests cover the names of the counters too.
     @dynamicMemberLookup private struct Figures {
         var facts = NodeFacts(name: "web1")
         var readiness: Node.Readiness?
         var growth = RecentCounts.Growth()
         var queues = CountsByName()
-        var stored: JournalFigures?
+        var stored: JournalUsage?
 
         subscript<Value>(dynamicMember path: WritableKeyPath<NodeFacts, Value>) -> Value {
             get { facts[keyPath: path] }
@@ -35,11 +35,11 @@ import Testing
     }
 
     private static func codes(_ change: (inout Figures) -> Void) -> [String] {
-        var figures = Figures()
-        figures.uptime = .seconds(3_600)
-        figures.growth.period = .seconds(600)
-        change(&figures)
-        let findings = figures.findings
+        var statistics = Figures()
+        statistics.uptime = .seconds(3_600)
+        statistics.growth.period = .seconds(600)
+        change(&statistics)
+        let findings = statistics.findings
         for finding in findings {
             #expect(finding.member == "web1")
             #expect(finding.summary.hasSuffix("."), "\(finding.summary)")
@@ -52,17 +52,17 @@ import Testing
     private static let troubles: [(String, @Sendable (inout Figures) -> Void)] = [
         (
             "not-joined",
-            { figures in
-                figures.readiness = .init(wantsToJoin: true, hasJoined: false, isLeaving: false)
-                figures.readiness?.joinFailures = ["10.0.0.1:7946: connection refused"]
+            { statistics in
+                statistics.readiness = .init(wantsToJoin: true, hasJoined: false, isLeaving: false)
+                statistics.readiness?.joinFailures = ["10.0.0.1:7946: connection refused"]
             }
         ),
         (
             "not-joined",
-            { figures in
-                figures.readiness = .init(wantsToJoin: true, hasJoined: false, isLeaving: false)
-                figures.readiness?.isFirst = true
-                figures.readiness?.isIncompatible = true
+            { statistics in
+                statistics.readiness = .init(wantsToJoin: true, hasJoined: false, isLeaving: false)
+                statistics.readiness?.isFirst = true
+                statistics.readiness?.isIncompatible = true
             }
         ),
         ("self-impaired", { $0.growth.counts.values["pauses"] = 2 }),
@@ -187,12 +187,12 @@ import Testing
     }
 
     @Test func `a node that has not joined says why, for each address`() {
-        var figures = Figures()
-        figures.uptime = .seconds(3)
+        var statistics = Figures()
+        statistics.uptime = .seconds(3)
         var readiness = Node.Readiness(wantsToJoin: true, hasJoined: false, isLeaving: false)
         readiness.joinFailures = ["a:7946: connection refused", "b:7946: no answer"]
-        figures.readiness = readiness
-        let finding = figures.findings.first
+        statistics.readiness = readiness
+        let finding = statistics.findings.first
         #expect(finding?.summary.hasSuffix(" since its start. a:7946: connection refused.") == true)
         #expect(finding?.evidence == ["a:7946: connection refused.", "b:7946: no answer."])
     }

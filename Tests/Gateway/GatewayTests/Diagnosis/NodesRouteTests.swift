@@ -134,7 +134,7 @@ import Testing
     /// Asks a member that answers calls like this.
     private static func ask(
         _ path: String,
-        _ reply: @escaping @Sendable (CallOrder) -> (LaneStatus, String)
+        _ reply: @escaping @Sendable (OutgoingCall) -> (LaneStatus, String)
     ) async throws -> TestResponse {
         let node = ScriptedNode()
         node.script.withLock { script in
@@ -143,8 +143,8 @@ import Testing
                 localName: "node1",
                 members: [Member("node1"), Member("old")]
             )
-            script.call = { order, listener in
-                let (status, body) = reply(order)
+            script.call = { outgoing, listener in
+                let (status, body) = reply(outgoing)
                 listener(.reply(status, body: Array(body.utf8), isStreamed: false))
                 return CallHandle { _ in }
             }
@@ -157,8 +157,8 @@ import Testing
     @Test func `of the first release self can be read, and the rest has a clear refusal`()
         async throws
     {
-        let release: @Sendable (CallOrder) -> (LaneStatus, String) = { order in
-            order.method == "self" ? (.ok, #"{"name":"old"}"#) : (.unknownMethod, "")
+        let release: @Sendable (OutgoingCall) -> (LaneStatus, String) = { outgoing in
+            outgoing.method == "self" ? (.ok, #"{"name":"old"}"#) : (.unknownMethod, "")
         }
         let own = try await Self.ask("self", release)
         #expect(own.status == 200 && own.body.hasPrefix(#"{"name":"old"}"#))

@@ -13,6 +13,7 @@ import Testing
 
 @testable import Gateway
 @testable import GatewayHealth
+@testable import GatewayJobs
 @testable import GatewayMessages
 
 /// What `status --local`, the doctor and the metrics of real nodes say of job queues.

@@ -49,13 +49,13 @@ import Testing
         }
     }
 
-    @Test func `the figures are those of the last minute`() {
+    @Test func `the statistics are those of the last minute`() {
         var tally = RequestTally()
         for step in 0..<1_200 { _ = tally.add(step < 50 ? bad : good, at: at(step / 10)) }
         let minute = tally.lastMinute(at: at(120))
         #expect(minute.perSecond == 10 && minute.failures == 0)
         #expect(minute.times.percentile(99) == 10 && tally.total.times.percentile(99) == 1_000)
-        #expect(tally.lastMinute(at: at(180)) == RequestFigures())
+        #expect(tally.lastMinute(at: at(180)) == RequestStatistics())
     }
 
     @Test func `instances that come and go take bounded room, and leave some for services`() {
@@ -117,7 +117,7 @@ import Testing
         let report = TrafficReport(table, at: at(2))
         #expect(try TrafficReport(json: report.json) == report)
         #expect(try !TrafficReport(json: Array("{}".utf8)).isComplete)
-        var (random, sum) = (SplitMix64(seed: 1), RequestFigures())
+        var (random, sum) = (SplitMix64(seed: 1), RequestStatistics())
         let pieces = [
             "\(UInt64.max)", "-1", "1e99", "\"", "", String(repeating: "1,", count: 99) + "1",
         ]
@@ -125,7 +125,9 @@ import Testing
             var bytes = report.json
             let index = Int(random.next() % UInt64(bytes.count))
             bytes.replaceSubrange(index...index, with: pieces[round % pieces.count].utf8)
-            for (_, row) in (try? TrafficReport(json: bytes))?.figures ?? [:] { sum.include(row) }
+            for (_, row) in (try? TrafficReport(json: bytes))?.statistics ?? [:] {
+                sum.include(row)
+            }
         }
         #expect(sum.failures <= sum.requests && sum.times.percentile(99) != nil)
     }

@@ -165,7 +165,7 @@ import Testing
     func `the longest line fits into one write to a pipe`(character: String) throws {
         let text = String(repeating: character, count: 2_000)
         var (record, line) = (RequestRecord(.connection(from: .unix(path: ""))), [UInt8]())
-        (record.error, record.repeatedAfter) = (text, text)
+        (record.error, record.retriedAfter) = (text, text)
         (record.instance, record.reason) = (InstanceKey(text), FailureReason(text))
         var format = AccessLineFormat()
         format.append(record, at: 0, to: &line)

@@ -44,7 +44,7 @@ struct Siege: Sendable {
             watcher = try NodeProcess.local("node2", join)
             try node.sees(alive: "node1", "node2")
         }
-        let before = try #require(ProcessFigures(of: node.program))
+        let before = try #require(ProcessStatistics(of: node.program))
         let siege = Siege(port: node.httpPort, program: node.program, trust: trust)
         let witness = Witness(of: node.httpAddress, trust: trust)
         let result = Result { try abuse(siege) }
@@ -57,12 +57,12 @@ struct Siege: Sendable {
         #expect(witness.complaint == nil)
         try result.get()
         try eventually("descriptors to be back", within: .seconds(20)) {
-            ProcessFigures(of: node.program)?.descriptors ?? .max <= before.descriptors
+            ProcessStatistics(of: node.program)?.descriptors ?? .max <= before.descriptors
         }
         let counters = try node.counters()
         let most = before.residentKiB + allowanceKiB + keptKiB
         try eventually("memory to be back", within: .seconds(20)) {
-            ProcessFigures(of: node.program)?.residentKiB ?? .max <= most
+            ProcessStatistics(of: node.program)?.residentKiB ?? .max <= most
         }
         #expect(!node.program.hasEnded)
         if let watcher {

@@ -17,7 +17,7 @@ final class Attacker {
 
     private let port: UInt16
     /// What the node answers: a ping, as its cluster sends them.
-    private let knock: [UInt8]
+    private let tcpCheck: [UInt8]
     private var knocker: TestSocket?
     /// The second byte of the addresses, so that two attackers share none.
     private let net: UInt8
@@ -27,9 +27,10 @@ final class Attacker {
     private var sinceDrain = 0
     private(set) var packetsSent = 0
 
-    init(port: UInt16, net: UInt8, knock: [UInt8] = Ping(sequenceNumber: 1, node: "").encoded()) {
+    init(port: UInt16, net: UInt8, tcpCheck: [UInt8] = Ping(sequenceNumber: 1, node: "").encoded())
+    {
         self.port = port
-        self.knock = knock
+        self.tcpCheck = tcpCheck
         self.net = net
     }
 
@@ -38,10 +39,10 @@ final class Attacker {
     static func attack<Result>(
         _ node: NodeProcess,
         net: UInt8,
-        knock: [UInt8] = Ping(sequenceNumber: 1, node: "").encoded(),
+        tcpCheck: [UInt8] = Ping(sequenceNumber: 1, node: "").encoded(),
         _ body: (Attacker) throws -> Result
     ) rethrows -> Result {
-        try body(Attacker(port: node.port, net: net, knock: knock))
+        try body(Attacker(port: node.port, net: net, tcpCheck: tcpCheck))
     }
 
     /// Sends one datagram; waits now and then until the node has read what came before.
@@ -70,7 +71,7 @@ final class Attacker {
             try knocker ?? TestSocket(SOCK_DGRAM, to: "127.0.0.1:\(port)", timeout: .seconds(1))
         knocker = socket
         for _ in 0..<Self.knocks {
-            try socket.send(knock)
+            try socket.send(tcpCheck)
             packetsSent += 1
             if (try? socket.receive()) != nil { return }
         }
@@ -102,7 +103,7 @@ struct Load: Sendable {
     var encryption: Encryption?
 
     /// A ping that the node answers.
-    var knock: [UInt8] {
+    var tcpCheck: [UInt8] {
         PacketEncoder(compression: false, encryption: encryption)
             .encode(Ping(sequenceNumber: 1, node: "").encoded(), checksum: false)
     }

@@ -66,7 +66,7 @@ extension Dictionary where Key == String, Value == UInt64 {
 }
 
 /// What a process takes up (proc(5)).
-struct ProcessFigures {
+struct ProcessStatistics {
     var residentKiB: Int
     /// The most that was ever resident.
     var peakKiB: Int

@@ -51,7 +51,7 @@ struct LanePair {
             endpoint: Endpoint(address: AddressBytes(127, 0, 0, 1), port: 9)
         )
         let ping = encoder.encode(Ping(sequenceNumber: 1, node: "").encoded(), checksum: false)
-        let attacker = Attacker(port: victim.port, net: 89, knock: ping)
+        let attacker = Attacker(port: victim.port, net: 89, tcpCheck: ping)
         try attacker.packet(encoder.encode(alive.encoded(), checksum: false))
         try attacker.drain()
         try eventually("\(name) to be a member", within: .untilSynced) {
@@ -92,10 +92,10 @@ struct LanePair {
     /// A message each way, by lane and confirmed.
     private func exchange(sourceLocation: SourceLocation = #_sourceLocation) async throws {
         for (sender, name) in [(friend, "victim"), (victim, "friend")] {
-            var order = SendOrder(to: .named([name]), payload: [1], timeout: .seconds(60))
-            order.confirm = .delivered
+            var outgoing = MessageRequest(to: .named([name]), payload: [1], timeout: .seconds(60))
+            outgoing.confirm = .delivered
             let deliveries: [Delivery] = try await withCheckedThrowingContinuation { done in
-                sender.send(order) { done.resume(with: $0) }
+                sender.send(outgoing) { done.resume(with: $0) }
             }
             #expect(deliveries.map(\.status) == [.delivered], sourceLocation: sourceLocation)
             #expect(deliveries.map(\.path) == [.lane], sourceLocation: sourceLocation)

@@ -78,17 +78,17 @@ struct PartedNetwork {
 
     /// A new network namespace; the process that keeps it.
     private static func namespace(_ name: String) throws -> Int32 {
-        let keeper = try TestProgram(installed: "unshare").start(
+        let replica = try TestProgram(installed: "unshare").start(
             ["--net", "cat"],
             input: .open,
             name: name
         )
         // It answers once it is in its namespace.
-        keeper.write(Array("here\n".utf8))
-        try keeper.output.firstLine("\(name) to be there", within: .seconds(10)) {
+        replica.write(Array("here\n".utf8))
+        try replica.output.firstLine("\(name) to be there", within: .seconds(10)) {
             $0 == "here" ? () : nil
         }
-        return keeper.pid
+        return replica.pid
     }
 
     private static func entry(_ pid: Int32) -> [String] {

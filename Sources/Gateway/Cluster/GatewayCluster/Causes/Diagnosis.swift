@@ -29,17 +29,17 @@ package struct Diagnosis: Equatable, Sendable {
 
     /// Puts a known cause into words.
     ///
-    /// `observations` may add the other address of a member, and `figures` what was measured.
+    /// `observations` may add the other address of a member, and `statistics` what was measured.
     package init(
         _ cause: MemberCause,
         of member: String,
         at address: String,
         _ observations: [MemberObservation] = [],
-        figures: LinkFigures = LinkFigures()
+        statistics: LinkStatistics = LinkStatistics()
     ) {
         self.cause = cause
         let place = Place(member: member, address: address)
-        reason = cause.reason(place, observations, figures)
+        reason = cause.reason(place, observations, statistics)
         advice = cause.advice(place, observations)
     }
 
@@ -70,7 +70,7 @@ extension MemberCause {
     fileprivate func reason(
         _ place: Diagnosis.Place,
         _ observations: [MemberObservation],
-        _ figures: LinkFigures
+        _ statistics: LinkStatistics
     ) -> String {
         switch self {
         case .processEnded:
@@ -78,7 +78,7 @@ extension MemberCause {
                 + "rejects them"
         case .tcpBlocked: return "it answers over UDP, but not over TCP"
         case .lossy, .slow, .blackHole, .flapping, .crashLoop, .stuck:
-            return figures.words(for: self)
+            return statistics.words(for: self)
         case .notJoined: return "it answers pings, but does not know the other members"
         case .unexplained: return "this node has not seen the cause"
         case .unresponsive:

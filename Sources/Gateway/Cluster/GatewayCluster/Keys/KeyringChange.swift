@@ -60,7 +60,7 @@ enum KeyringChange: Equatable, Sendable {
 extension KeyringChange {
     /// Reads the body of `POST /keys`.
     init(json body: [UInt8]) throws(Problem) {
-        var reader = try BodyReader(body)
+        var reader = try JSONBodyReader(body)
         var action: String?
         var key: [UInt8]?
         var id: String?

@@ -199,9 +199,9 @@ package struct ProbesRoute: Sendable {
 /// It writes straight from the member table, without a `MemberBody` in between: the member list is
 /// the hottest answer of the API.
 package struct MemberWriter {
-    /// Where the gateway of the local node listens; `nil` while that is not known.
+    /// Where the API server of the local node listens; `nil` while that is not known.
     let localHTTP: String?
-    /// Whether that gateway speaks TLS.
+    /// Whether that API server speaks TLS.
     var speaksTLS = false
 
     package init(localHTTP: String?) { self.localHTTP = localHTTP }

@@ -8,7 +8,7 @@ import Reactor
 import Synchronization
 import Wire
 
-/// The one list of members that the gateway knows, which `GET /members` shows.
+/// The one list of members that the API server knows, which `GET /members` shows.
 ///
 /// The node's own table forgets members half a minute after they died or left, and is almost empty
 /// before the node has joined. So it is private to this type. Code that promises something about

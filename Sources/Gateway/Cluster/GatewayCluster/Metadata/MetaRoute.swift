@@ -57,7 +57,7 @@ package struct MetaRoute: Sendable {
     /// Reads the object in the body, which must not have the reserved tag.
     private static func tags(in request: Request) throws(Problem) -> JSONTree {
         try request.requireJSON()
-        let object = try BodyReader.object(request.body, maximumDepth: OwnMetadata.maximumDepth)
+        let object = try JSONBodyReader.object(request.body, maximumDepth: OwnMetadata.maximumDepth)
         if case .object(let members) = object,
             let key = members.map(\.key).first(where: ReservedTag.contains)
         {
@@ -82,7 +82,7 @@ package struct MetaRoute: Sendable {
                 left: max(0, limit - editor.present.bytes.count),
                 limit: limit
             ).response
-        // `cancelled` cannot occur: the gateway does not wait in a task.
+        // `cancelled` cannot occur: the API server does not wait in a task.
         case .cancelled, .stopped: Problem.nodeStopped.response
         }
     }

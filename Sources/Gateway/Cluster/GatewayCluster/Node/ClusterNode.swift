@@ -5,9 +5,9 @@ package import Memberlist
 package import Reactor
 package import Serf
 
-/// Where a gateway's members come from: a node, or something that only watches a cluster.
+/// Where an API server's members come from: a node, or something that only watches a cluster.
 ///
-/// Nothing here waits. The source tells the gateway of changes through `NodeDelegate`.
+/// Nothing here waits. The source tells the API server of changes through `NodeDelegate`.
 package protocol MemberSource: Sendable {
     var snapshot: MemberSnapshot { get }
     /// The version of the snapshot, which costs less to read.
@@ -43,8 +43,8 @@ package protocol ClusterNode: MemberSource {
     func broadcastToAll(_ payload: [UInt8], claim: RequestClaim) async -> Result<
         Int, BroadcastError
     >
-    func tryLink(to name: String, at address: String, _ size: TrialSize) async -> LinkTrial?
-    func send(_ order: BatchOrder) async -> Result<BatchResult, BatchError>
+    func tryLink(to name: String, at address: String, _ size: LinkTestSize) async -> LinkTest?
+    func send(_ outgoing: MessageBatch) async -> Result<BatchResult, BatchError>
     func keyring() async -> [[UInt8]]?
     func changeKeys(_ change: KeyChange, _ key: [UInt8]) async throws(KeyError)
     func withSerf<Value: Sendable>(
@@ -56,11 +56,11 @@ package protocol ClusterNode: MemberSource {
 
     /// Takes a callback, because a task for each message would slow `POST /send` down.
     func send(
-        _ order: SendOrder,
+        _ outgoing: MessageRequest,
         completion: @escaping @Sendable (Result<[Delivery], SendError>) -> Void
     )
     /// Takes a callback, because the proxy streams the events of its calls.
-    func call(_ order: CallOrder, _ listener: @escaping CallListener) -> CallHandle
+    func call(_ outgoing: OutgoingCall, _ listener: @escaping CallListener) -> CallHandle
     /// Takes a callback, because `GET /healthz` must respond while the pool of tasks is stuck.
     func report(completion: @escaping @Sendable (NodeReport?) -> Void)
     /// Takes a callback, because changes are queued under a lock that keeps their order.

@@ -34,8 +34,8 @@ package struct NodeAccess: Sendable {
         body: [UInt8] = [],
         within timeout: Duration
     ) async throws(CallError) -> [UInt8] {
-        let order = CallOrder(member, method.rawValue, body: body, timeout: timeout)
-        return try await order.reply(atMost: method.rules.replyLimit, by: node.call)
+        let outgoing = OutgoingCall(member, method.rawValue, body: body, timeout: timeout)
+        return try await outgoing.reply(atMost: method.rules.replyLimit, by: node.call)
     }
 
     /// The same; `whenBegun` gets a function with which any thread can end the call as lost.
@@ -46,9 +46,10 @@ package struct NodeAccess: Sendable {
         within timeout: Duration,
         whenBegun: @escaping @Sendable (_ giveUp: @escaping @Sendable () -> Void) -> Void
     ) async throws(CallError) -> [UInt8] {
-        let order = CallOrder(member, method.rawValue, body: body, timeout: timeout)
-        return try await order.reply(atMost: method.rules.replyLimit) { [node] order, listener in
-            let handle = node.call(order, listener)
+        let outgoing = OutgoingCall(member, method.rawValue, body: body, timeout: timeout)
+        return try await outgoing.reply(atMost: method.rules.replyLimit) {
+            [node] outgoing, listener in
+            let handle = node.call(outgoing, listener)
             whenBegun {
                 handle.perform(.cancel(.cancelled))
                 listener(.ended(.cancelled))
@@ -85,7 +86,7 @@ package typealias CallResult = Result<[UInt8], CallError>
 ///
 /// A report takes time on the gossip thread. Thousands at once would delay its acks, and other
 /// members would suspect the node. Requests that come while one is being made share the next,
-/// because it may have the traffic threads' figures from before their time.
+/// because it may have the traffic threads' statistics from before their time.
 package final class SharedReports: Sendable {
     package typealias Completion = @Sendable (NodeReport?) -> Void
 

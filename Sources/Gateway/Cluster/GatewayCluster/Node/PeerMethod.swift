@@ -61,7 +61,7 @@ package enum PeerMethod: String, CaseIterable {
         case .test:
             Rules(
                 bodyLimit: 3 + DoctorRun.targetLimit * (1 + Int(UInt8.max)),
-                replyLimit: DoctorRun.targetLimit * LinkTrial.encodedBytes
+                replyLimit: DoctorRun.targetLimit * LinkTest.encodedBytes
             )
         case .forget: Rules(bodyLimit: 4_096, replyLimit: 4_096, permission: .operate)
         case .keys: Rules(bodyLimit: 128, replyLimit: 16 << 10, permission: .operate)

@@ -12,12 +12,12 @@ import Reactor
 /// `GET /status`, `GET /doctor` and `GET /nodes/{name}/{path}`: what is wrong, here and elsewhere.
 package struct DiagnosisRoutes: NodeFeature {
     package let exchange: ViewExchange
-    package let trials: TrialExchange
+    package let linkTests: LinkTestExchange
     package let findings: OwnFindings
-    package let timer: ExaminationTimer
+    package let timer: SelfCheckTimer
     private let others: FindingCollector
     private let foreign: ForeignViews
-    private let examination: SelfExamination
+    private let selfCheck: SelfCheck
 
     package init(
         _ access: NodeAccess,
@@ -39,7 +39,7 @@ package struct DiagnosisRoutes: NodeFeature {
         _ settings: GatewaySettings
     ) {
         foreign = ForeignViews(access, settings.envelope)
-        examination = SelfExamination(
+        selfCheck = SelfCheck(
             access: access,
             history: history,
             feed: feed,
@@ -57,38 +57,38 @@ package struct DiagnosisRoutes: NodeFeature {
             certificates: certificates,
             tokens: tokens
         )
-        findings = OwnFindings(examination, editor: editor)
-        timer = ExaminationTimer(findings, interval: settings.examinationInterval)
-        others = FindingCollector(access, interval: settings.examinationInterval)
-        trials = TrialExchange(access: access)
-        exchange = ViewExchange(access: access, examination: examination, version: settings.version)
+        findings = OwnFindings(selfCheck, editor: editor)
+        timer = SelfCheckTimer(findings, interval: settings.selfCheckInterval)
+        others = FindingCollector(access, interval: settings.selfCheckInterval)
+        linkTests = LinkTestExchange(access: access)
+        exchange = ViewExchange(access: access, selfCheck: selfCheck, version: settings.version)
     }
 
     package func add(to methods: inout PeerMethods) {
         methods.on(.view, exchange.answer)
         methods.on(.findings, findings.answer)
-        methods.on(.test, trials.answer)
+        methods.on(.test, linkTests.answer)
     }
 
     package func membersChanged() { timer.membersChanged() }
 
     package func add(to routes: inout Router) {
-        let witnesses = WitnessInquiry(exchange: exchange, history: examination.history)
+        let witnesses = WitnessInquiry(exchange: exchange, history: selfCheck.history)
         StatusRoute(own: findings, others: others, witnesses: witnesses, version: exchange.version)
             .add(to: &routes)
         let doctor = Doctor(
-            examination: examination,
+            selfCheck: selfCheck,
             views: exchange,
-            trials: trials,
+            linkTests: linkTests,
             foreign: foreign,
             others: others
         )
         DoctorRoute(doctor).add(to: &routes)
     }
 
-    /// Begins to sample the counters whose growth is a finding, and the regular examinations.
+    /// Begins to sample the counters whose growth is a finding, and the regular self-checks.
     package func start() {
-        examination.recent.follow(examination.access, examination.counts)
+        selfCheck.recent.follow(selfCheck.access, selfCheck.counts)
         timer.start()
     }
 }

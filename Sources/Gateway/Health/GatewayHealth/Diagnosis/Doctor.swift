@@ -22,18 +22,18 @@ struct Doctor: Sendable {
     /// Members that are asked at most; of a larger cluster, some from everywhere in the list.
     private static let askedInAll: Int = 2_048
 
-    let examination: SelfExamination
+    let selfCheck: SelfCheck
     let views: ViewExchange
-    let trials: TrialExchange
+    let linkTests: LinkTestExchange
     let foreign: ForeignViews
     let others: FindingCollector
 
-    func examine(within timeout: Duration) async throws(Problem) -> DoctorBody {
+    func runSelfCheck(within timeout: Duration) async throws(Problem) -> DoctorBody {
         let start = MonotonicClock.now
         let startOfDay = WallClock.microseconds / 1_000
-        let before = try await examination.examine()
+        let before = try await selfCheck.runSelfCheck()
         // Each round has half of the time, and a fifth of that is for calls and replies.
-        let limit = min(timeout * 0.4, TrialSize.longest)
+        let limit = min(timeout * 0.4, LinkTestSize.longest)
         var run = DoctorRun(before, limit: limit)
         var report = DoctorReport()
 
@@ -48,13 +48,13 @@ struct Doctor: Sendable {
         }
         let answered: DoctorReport = report
         async let queues = countQueues(after: answered, before, within: limit)
-        async let gateways = examination.gateways.clusterFacts()
+        async let gateways = selfCheck.gateways.clusterFacts()
         async let absences = others.collectAbsences()
         let second = await carryOut(run.secondRound(), true, limit, until: start + timeout)
         for (tester, result) in second { report.add(result, of: tester, to: &run, isSecond: true) }
 
         // The calls may have shown more, and members may have left.
-        var after = try await examination.examine()
+        var after = try await selfCheck.runSelfCheck()
         after.queues = await queues ?? after.queues
         after.gateways = await gateways
         after.reports = await absences
@@ -71,18 +71,18 @@ struct Doctor: Sendable {
     /// Counts the job queues of the whole cluster; `nil`, without a call, if no member has one.
     private func countQueues(
         after report: DoctorReport,
-        _ own: SelfExamination.Result,
+        _ own: SelfCheck.Result,
         within timeout: Duration
     ) async -> QueueReport? {
         guard report.hasQueues || own.queues?.isEmpty == false else { return nil }
-        return await examination.queues.watch
+        return await selfCheck.queues.watch
             .allQueues(without: report.silentMembers, within: timeout)
     }
 
     /// The members that have left, also those that are back already.
     private func departures(since start: Int64, in roster: MemberSnapshot) -> [String] {
         let filter = HistoryFilter(types: [.memberLeave], since: start, limit: 1_000)
-        return examination.history.page(filter).entries.map(\.member)
+        return selfCheck.history.page(filter).entries.map(\.member)
             + roster.members.filter { $0.state == .left }.map(\.name)
     }
 
@@ -91,12 +91,12 @@ struct Doctor: Sendable {
         _ isThorough: Bool,
         _ limit: Duration,
         until end: Instant
-    ) async -> [String: Result<[String: LinkTrial], TrialFailure>] {
+    ) async -> [String: Result<[String: LinkTest], LinkTestFailure>] {
         let timeout = max(.milliseconds(1), end - MonotonicClock.now)
-        var results: [String: Result<[String: LinkTrial], TrialFailure>] = [:]
+        var results: [String: Result<[String: LinkTest], LinkTestFailure>] = [:]
         await FanOut.ask(round) { tester, targets in
-            let request = TrialRequest(targets, isThorough: isThorough, limit: limit)
-            return await trials.ask(tester, request, within: timeout)
+            let request = LinkTestRequest(targets, isThorough: isThorough, limit: limit)
+            return await linkTests.ask(tester, request, within: timeout)
         } take: { task, result in
             results[task.0] = result
         }
@@ -105,7 +105,7 @@ struct Doctor: Sendable {
 
     /// Asks the living members for their views.
     private func ask(
-        _ found: SelfExamination.Result,
+        _ found: SelfCheck.Result,
         until end: Instant
     ) async -> [(String, ViewExchange.PeerView)] {
         let roster = found.roster
@@ -134,7 +134,7 @@ struct Doctor: Sendable {
 }
 
 extension DoctorRun {
-    fileprivate init(_ found: SelfExamination.Result, limit: Duration) {
+    fileprivate init(_ found: SelfCheck.Result, limit: Duration) {
         let others = found.roster.members.filter { !found.roster.isLocal($0) }
         let living = others.filter(\.isPresent)
         self.init(

@@ -14,7 +14,7 @@ struct DoctorReport: Sendable {
     private var witnesses: [String: ViewComparison.Witness] = [:]
     /// Members that are not pingd, with what their tables say.
     private var foreign: [ViewComparison.Witness] = []
-    /// Why members have given no view or no trials, a sentence each.
+    /// Why members have given no view or no link tests, a sentence each.
     private var silent: [String: String] = [:]
     /// Silent members that run a release without views; others can try them all the same.
     private var older: Set<String> = []
@@ -34,7 +34,8 @@ struct DoctorReport: Sendable {
         }
     }
 
-    /// Adds the tables of members that are not pingd; the trials judge those that gave no table.
+    /// Adds the tables of members that are not pingd; the link tests judge those that gave no
+    /// table.
     mutating func add(_ round: ForeignViews.Round, known roster: MemberSnapshot) {
         guard !round.answers.isEmpty else { return }
         let known = ViewComparison.KnownMembers(roster, at: WallClock.microseconds / 1_000)
@@ -56,15 +57,15 @@ struct DoctorReport: Sendable {
     }
 
     mutating func add(
-        _ result: Result<[String: LinkTrial], TrialFailure>,
+        _ result: Result<[String: LinkTest], LinkTestFailure>,
         of tester: String,
         to run: inout DoctorRun,
         isSecond: Bool
     ) {
         switch result {
-        case .success(let trials):
-            for (target, trial) in trials {
-                run.add(trial, of: Link(from: tester, to: target), isSecond: isSecond)
+        case .success(let linkTests):
+            for (target, linkTest) in linkTests {
+                run.add(linkTest, of: Link(from: tester, to: target), isSecond: isSecond)
             }
         case .failure(.malformed): silent[tester] = silent[tester] ?? ViewExchange.unreadable
         case .failure(.call(let error)):
@@ -80,7 +81,7 @@ struct DoctorReport: Sendable {
     }
 
     /// What this node and the members that have answered know from their ordinary traffic.
-    func troubles(with own: SelfExamination.Result) -> [Link: MemberTrouble] {
+    func troubles(with own: SelfCheck.Result) -> [Link: MemberTrouble] {
         var troubles: [Link: MemberTrouble] = [:]
         for trouble in own.troubles {
             troubles[Link(from: own.report.name, to: trouble.name)] = trouble
@@ -96,7 +97,7 @@ struct DoctorReport: Sendable {
 
     func body(
         _ conclusion: DoctorRun.Conclusion,
-        own: SelfExamination.Result,
+        own: SelfCheck.Result,
         _ view: ClusterView
     ) -> DoctorBody {
         let comparison = ViewComparison(
@@ -107,7 +108,7 @@ struct DoctorReport: Sendable {
         let words = FaultReport(
             roster: own.roster,
             troubles: troubles(with: own),
-            trials: conclusion.trials,
+            linkTests: conclusion.linkTests,
             probeTimeout: own.report.probeTimeout
         )
         let links: [FindingBody] = words.findings(of: conclusion.faults)
@@ -132,11 +133,11 @@ struct DoctorReport: Sendable {
         )
         body.unseen = assessment.unseen
         let living = Set(own.roster.members.filter(\.isPresent).map(\.name))
-        let tested = conclusion.trials.keys.filter { living.isSuperset(of: [$0.from, $0.to]) }
+        let tested = conclusion.linkTests.keys.filter { living.isSuperset(of: [$0.from, $0.to]) }
         body.pairsTested = Set(tested.map(\.pair)).count
         body.pairs = living.count * max(0, living.count - 1) / 2
-        body.links = conclusion.trials.sorted { $0.key < $1.key }.map { link, trial in
-            LinkBody(link, trial, conclusion.states[link])
+        body.links = conclusion.linkTests.sorted { $0.key < $1.key }.map { link, linkTest in
+            LinkBody(link, linkTest, conclusion.states[link])
         }
         return body
     }
@@ -160,21 +161,21 @@ struct DoctorReport: Sendable {
 }
 
 extension LinkBody {
-    /// `state` is `nil` if the trial is too doubtful to count.
-    fileprivate init(_ link: Link, _ trial: LinkTrial, _ state: LinkState?) {
+    /// `state` is `nil` if the link test is too doubtful to count.
+    fileprivate init(_ link: Link, _ linkTest: LinkTest, _ state: LinkState?) {
         // TCP has a round trip also to the kernel of a process that hangs.
-        let isAnswered = trial.roundTrip != nil || trial.connection == .answered
-        let roundTrip = isAnswered ? trial.slowerRoundTrip : nil
+        let isAnswered = linkTest.roundTrip != nil || linkTest.connection == .answered
+        let roundTrip = isAnswered ? linkTest.slowerRoundTrip : nil
         self.init(
             from: link.from,
             to: link.to,
             state: state.map { $0.cause?.rawValue ?? "ok" } ?? "unknown",
             roundTripMilliseconds: roundTrip.map { $0 / .milliseconds(1) },
-            smallPings: Packets(sent: trial.small.sent, lost: trial.small.lost),
-            largePings: Packets(sent: trial.large.sent, lost: trial.large.lost),
-            segments: Packets(sent: trial.segments.sent, lost: trial.segments.lost),
-            connection: trial.connection.rawValue,
-            bulk: trial.bulk.rawValue
+            smallPings: Packets(sent: linkTest.small.sent, lost: linkTest.small.lost),
+            largePings: Packets(sent: linkTest.large.sent, lost: linkTest.large.lost),
+            segments: Packets(sent: linkTest.segments.sent, lost: linkTest.segments.lost),
+            connection: linkTest.connection.rawValue,
+            bulk: linkTest.bulk.rawValue
         )
     }
 }

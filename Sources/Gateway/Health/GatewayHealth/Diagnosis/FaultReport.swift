@@ -10,14 +10,14 @@ import Memberlist
 struct FaultReport: Sendable {
     /// Faults of one kind that get a finding each; more of them share one.
     private static let shownOfOneKind: Int = 10
-    /// Trials that a finding shows as its evidence.
-    private static let shownTrials: Int = 3
+    /// Link tests that a finding shows as its evidence.
+    private static let shownLinkTests: Int = 3
 
     /// The members as the node that asks knows them.
     let roster: MemberSnapshot
     /// What members know from their ordinary traffic.
     let troubles: [Link: MemberTrouble]
-    var trials: [Link: LinkTrial] = [:]
+    var linkTests: [Link: LinkTest] = [:]
     let probeTimeout: Duration
 
     /// One finding for each fault; one for all if there are many of one kind.
@@ -59,9 +59,14 @@ struct FaultReport: Sendable {
         let address =
             [known?.address, told?.address].compactMap(\.self).first { !$0.isEmpty }
             ?? "its address"
-        // Words of a trouble may name other addresses; those of trials have better figures.
-        let isMeasured = fault.cause.isInNetwork && seen.contains { trials[$0] != nil }
-        let measured = Diagnosis(fault.cause, of: name, at: address, figures: figures(of: fault))
+        // Words of a trouble may name other addresses; those of link tests have better statistics.
+        let isMeasured = fault.cause.isInNetwork && seen.contains { linkTests[$0] != nil }
+        let measured = Diagnosis(
+            fault.cause,
+            of: name,
+            at: address,
+            statistics: statistics(of: fault)
+        )
         let accusers = seen.map(\.from).filter { $0 != name }
         let agreement = "\(accusers.inWords) found a problem with it."
         return MemberTrouble(
@@ -71,7 +76,7 @@ struct FaultReport: Sendable {
             since: 0,
             diagnosis: isMeasured ? measured : told?.diagnosis ?? measured,
             evidence: evidence(of: fault, among: seen)
-                + (accusers.count > Self.shownTrials ? [agreement] : [])
+                + (accusers.count > Self.shownLinkTests ? [agreement] : [])
         ).finding
     }
 
@@ -155,16 +160,16 @@ struct FaultReport: Sendable {
         return "Compare the keys, --label and --serf of \(member) with those of the others."
     }
 
-    private func figures(of fault: NetworkFault) -> LinkFigures {
-        LinkFigures(fault.links.compactMap { trials[$0] }, probeTimeout: probeTimeout)
+    private func statistics(of fault: NetworkFault) -> LinkStatistics {
+        LinkStatistics(fault.links.compactMap { linkTests[$0] }, probeTimeout: probeTimeout)
     }
 
     private func words(for fault: NetworkFault) -> String {
-        let hasFigures = [.lossy, .slow, .flapping, .stuck].contains(fault.cause)
-        let isMeasured = fault.cause.isInNetwork && fault.links.contains { trials[$0] != nil }
+        let hasStatistics = [.lossy, .slow, .flapping, .stuck].contains(fault.cause)
+        let isMeasured = fault.cause.isInNetwork && fault.links.contains { linkTests[$0] != nil }
         let told = witness(among: fault.links, of: fault.cause).flatMap { troubles[$0]?.diagnosis }
-        return (hasFigures && !isMeasured ? told?.reason : nil)
-            ?? figures(of: fault).words(for: fault.cause)
+        return (hasStatistics && !isMeasured ? told?.reason : nil)
+            ?? statistics(of: fault).words(for: fault.cause)
     }
 
     /// The link whose observer has the cause in its own record: this node's, or the oldest.
@@ -174,12 +179,12 @@ struct FaultReport: Sendable {
             ?? alike.min { troubles[$0]?.since ?? 0 < troubles[$1]?.since ?? 0 }
     }
 
-    /// Some of the trials; without any, what one observer has recorded.
+    /// Some of the link tests; without any, what one observer has recorded.
     private func evidence(of fault: NetworkFault, among links: [Link]) -> [String] {
         let told = witness(among: links, of: fault.cause)
-        let measured = links.lazy.compactMap { trials[$0]?.sentence(of: $0) }
+        let measured = links.lazy.compactMap { linkTests[$0]?.sentence(of: $0) }
         if told == nil || !fault.cause.isLongTerm && !fault.cause.isMismatch {
-            let shown = Array(measured.prefix(Self.shownTrials))
+            let shown = Array(measured.prefix(Self.shownLinkTests))
             if !shown.isEmpty { return shown }
         }
         guard let link = told ?? links.first, let trouble = troubles[link] else { return [] }

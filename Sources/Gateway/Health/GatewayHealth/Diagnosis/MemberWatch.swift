@@ -117,8 +117,8 @@ struct MemberWatch: Sendable {
             // not reach while it stood still itself.
             guard let cause, !cause.isHearsay else { return nil }
         }
-        let figures = record.map {
-            LinkFigures($0, since: start, probeTimeout: probeTimeout, at: instant)
+        let statistics = record.map {
+            LinkStatistics($0, since: start, probeTimeout: probeTimeout, at: instant)
         }
         let diagnosis = (cause ?? knownCause.flatMap(MemberCause.init(rawValue:))).map {
             Diagnosis(
@@ -126,7 +126,7 @@ struct MemberWatch: Sendable {
                 of: member.name,
                 at: member.address,
                 observations,
-                figures: figures ?? .init()
+                statistics: statistics ?? .init()
             )
         }
         // Without a record, a trouble began with the first observation of it.

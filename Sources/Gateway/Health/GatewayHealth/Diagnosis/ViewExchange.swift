@@ -24,15 +24,15 @@ package struct ViewExchange: Sendable {
     static let unreadable: String = "Its answer cannot be read."
 
     let access: NodeAccess
-    let examination: SelfExamination
+    let selfCheck: SelfCheck
     /// The version of pingd.
     let version: String
 
     /// Answers the method `pingd.view`, whose body is the caller's digest of the living members.
     package func answer(_ digest: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
-        let found: SelfExamination.Result
+        let found: SelfCheck.Result
         do throws(Problem) {
-            found = try await examination.examine()
+            found = try await selfCheck.runSelfCheck()
         } catch {
             throw .failed(error.body.detail)
         }
@@ -42,7 +42,7 @@ package struct ViewExchange: Sendable {
     }
 
     /// What this node sees.
-    func view(of found: SelfExamination.Result) -> ClusterView {
+    func view(of found: SelfCheck.Result) -> ClusterView {
         ClusterView(
             version: version,
             clock: WallClock.microseconds / 1_000,

@@ -98,7 +98,7 @@ package struct MetricsRoute: Sendable {
         }
         writer.write(readings)
         writeRequests(found.measurements, to: &writer)
-        ProcessFigures.now.write(to: &writer)
+        ProcessStatistics.now.write(to: &writer)
         let help = "Job queues whose series a scrape left out, because there were too many."
         writer.write(
             .counter("pingd_metrics_refused_series", help),

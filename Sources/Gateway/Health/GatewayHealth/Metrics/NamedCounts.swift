@@ -7,9 +7,9 @@ package import Memberlist
 import PrometheusText
 import TLS
 
-/// Everything that a gateway and its node count.
+/// Everything that an API server and its node count.
 package struct NamedCounts: Sendable {
-    /// One for each part of the gateway.
+    /// One for each part of the API server.
     package let sources: [@Sendable () -> Readings]
 
     package init(sources: [@Sendable () -> Readings]) { self.sources = sources }

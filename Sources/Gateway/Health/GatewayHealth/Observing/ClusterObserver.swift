@@ -30,7 +30,7 @@ package struct ObserverSettings: Sendable {
 
 /// A source of members that is no member: it asks members for their tables, again and again.
 ///
-/// `pingd --observe` gives it to its gateway in the place of a node.
+/// `pingd --observe` gives it to its API server in the place of a node.
 package final class ClusterObserver: MemberSource {
     /// The result of the latest round of looks.
     struct Round: Sendable {
@@ -118,7 +118,7 @@ package final class ClusterObserver: MemberSource {
         await measuring
     }
 
-    /// Has the gateway take a sample for its charts every 10 s, while the members are known.
+    /// Has the API server take a sample for its charts every 10 s, while the members are known.
     private func measure(for delegate: some NodeDelegate) async {
         while (try? await Task.sleep(for: .seconds(10))) != nil {
             guard isCurrent else { continue }

@@ -13,7 +13,7 @@ import Memberlist
 import Reactor
 import TextForms
 
-/// The routes of a gateway whose source is a `ClusterObserver`, beside those that read members.
+/// The routes of an API server whose source is a `ClusterObserver`, beside those that read members.
 package struct ObserverRoutes: Sendable {
     /// The paths that need a member of the cluster, with the permission that they ask for.
     private static let refused: [(pattern: String, group: RouteGroup)] = [
@@ -165,7 +165,7 @@ package struct ObserverRoutes: Sendable {
         return Response(json: body)
     }
 
-    /// Removes a former member from this gateway's list; the cluster hears nothing of it.
+    /// Removes a former member from this API server's list; the cluster hears nothing of it.
     private func forget(_ request: Request) throws(Problem) -> Response {
         _ = try request.query.timeout(standard: .seconds(5))
         try request.requireNoMembers(of: "a request to forget a member")

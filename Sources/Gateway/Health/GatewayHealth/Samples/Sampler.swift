@@ -79,7 +79,7 @@ package final class Sampler: Sendable {
     ) {
         self.members = members
         self.received = received
-        state = Mutex(State(totals: Totals(cpuSeconds: ProcessFigures.cpuTime)))
+        state = Mutex(State(totals: Totals(cpuSeconds: ProcessStatistics.cpuTime)))
     }
 
     /// Adds a sample, on the gossip thread.
@@ -90,9 +90,9 @@ package final class Sampler: Sendable {
             received: received(),
             sent: activity.messagesSent,
             losses: activity.losses,
-            cpuSeconds: ProcessFigures.cpuTime
+            cpuSeconds: ProcessStatistics.cpuTime
         )
-        let residentBytes = ProcessFigures.memory?.resident ?? 0
+        let residentBytes = ProcessStatistics.memory?.resident ?? 0
         state.withLock { state in
             if state.version != snapshot.version {
                 state.version = snapshot.version

@@ -37,7 +37,7 @@ final class FindingCollector: Sendable {
     private let polls = SharedTask<MemberReports>(for: .milliseconds(500))
     private let state = Mutex(State())
 
-    /// `interval` is the time between two examinations of a quiet node.
+    /// `interval` is the time between two self-checks of a quiet node.
     init(_ access: NodeAccess, interval: Duration) {
         self.access = access
         self.interval = interval

@@ -130,7 +130,7 @@ struct MemberReports: Sendable {
     private(set) var findings: [FindingBody] = []
     fileprivate(set) var coverage = StatusBody.Reports()
     private var gaps: [String] = []
-    /// How old the examinations behind the members' tags are, at most.
+    /// How old the self-checks behind the members' tags are, at most.
     var age: Duration = .zero
 
     /// What members of earlier releases do not tell, a sentence at most.

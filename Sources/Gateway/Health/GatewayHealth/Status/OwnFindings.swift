@@ -27,31 +27,31 @@ package final class OwnFindings: Sendable {
     /// So findings that come and go at all members cannot crowd out the gossip about failures.
     private static let tagTime: Duration = .milliseconds(300)
 
-    let examination: SelfExamination
+    let selfCheck: SelfCheck
     private let editor: MetadataEditor
-    /// Whether the latest examination that other members have asked for has succeeded.
+    /// Whether the latest self-check that other members have asked for has succeeded.
     private let calls = SharedTask<Bool>(for: .milliseconds(500))
     private let state = Mutex(State())
 
-    init(_ examination: SelfExamination, editor: MetadataEditor) {
-        self.examination = examination
+    init(_ selfCheck: SelfCheck, editor: MetadataEditor) {
+        self.selfCheck = selfCheck
         self.editor = editor
     }
 
-    /// Whether the last examination has left something to watch.
+    /// Whether the last self-check has left something to watch.
     var isTroubled: Bool {
         state.withLock { !$0.shared.unchecked.isEmpty || $0.findings.contains { !$0.isNote } }
             || editor.present.findings ?? .nothing != .nothing
     }
 
-    /// Whether the last examination has found only the load of a large cluster that forms.
+    /// Whether the last self-check has found only the load of a large cluster that forms.
     var isLoadedByJoins: Bool { state.withLock(\.isWithholding) }
 
     var hasInstances: Bool { editor.present.services != nil }
 
-    /// Examines the node, and tells the cluster if the causes of its findings have changed.
-    func examine() async throws(Problem) -> SelfExamination.Result {
-        let found = try await examination.examine()
+    /// Checks the node, and tells the cluster if the causes of its findings have changed.
+    func runSelfCheck() async throws(Problem) -> SelfCheck.Result {
+        let found = try await selfCheck.runSelfCheck()
         let now = WallClock.microseconds / 1_000
         let assessment = found.assessment
         let findings = assessment.findings
@@ -102,7 +102,7 @@ package final class OwnFindings: Sendable {
     /// and then their end, would triple the gossip that all are waiting for.
     private static func withholds(
         _ shared: SharedFindings,
-        after found: SelfExamination.Result,
+        after found: SelfCheck.Result,
         at now: Int64
     )
         -> Bool
@@ -135,9 +135,9 @@ package final class OwnFindings: Sendable {
         changeMetadata { $0[.findings] = tag.value }
     }
 
-    /// Lets the other gateways examine themselves against this one.
+    /// Lets the other gateways check themselves against this one.
     private func announceSites() {
-        let tag: String? = examination.gateways.ownTag
+        let tag: String? = selfCheck.gateways.ownTag
         guard editor.present[.sites] != tag else { return }
         changeMetadata { $0[.sites] = tag }
     }
@@ -154,8 +154,8 @@ package final class OwnFindings: Sendable {
 
     /// Answers the method `pingd.findings`.
     package func answer(_: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
-        let isExamined = await calls.value { [self] in (try? await examine()) != nil }
-        guard isExamined else { throw .failed("The node could not examine itself.") }
+        let isChecked = await calls.value { [self] in (try? await runSelfCheck()) != nil }
+        guard isChecked else { throw .failed("The node could not examine itself.") }
         return state.withLock(\.shared).json
     }
 

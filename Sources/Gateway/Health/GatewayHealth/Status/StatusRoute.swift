@@ -31,11 +31,11 @@ struct StatusRoute: Sendable {
         try request.query.allow("local")
         let isLocal = try request.query.flag("local") == true
         async let reports: MemberReports? = isLocal ? nil : others.collect()
-        async let gateways: GatewayFacts? = isLocal ? nil : own.examination.gateways.clusterFacts()
+        async let gateways: GatewayFacts? = isLocal ? nil : own.selfCheck.gateways.clusterFacts()
         async let census: QueueReport? =
-            isLocal ? nil : own.examination.queues.watch.clusterQueues()
-        var found = try await own.examine()
-        let first: SelfExamination.Result = found
+            isLocal ? nil : own.selfCheck.queues.watch.clusterQueues()
+        var found = try await own.runSelfCheck()
+        let first: SelfCheck.Result = found
         async let told: [FindingBody] = witnesses.explain(first.services, in: first.roster)
         async let troubles: [MemberTrouble] = witnesses.explain(first.troubles, in: first.roster)
         found.queues = await census
@@ -49,13 +49,13 @@ struct StatusRoute: Sendable {
 
     private func usedQueues(beside own: QueueReport?) async -> QueueReport? {
         guard let own else { return nil }
-        return await self.own.examination.queues.watch.usedQueues(beside: own)
+        return await self.own.selfCheck.queues.watch.usedQueues(beside: own)
     }
 }
 
 extension StatusBody {
     /// Sums up what a node has found, with the most severe findings first.
-    init(_ found: SelfExamination.Result, version: String, at now: Int64) {
+    init(_ found: SelfCheck.Result, version: String, at now: Int64) {
         let report = found.report
         let assessment: Assessment = found.assessment
         self.init(
@@ -78,7 +78,7 @@ extension StatusBody {
     }
 }
 
-extension SelfExamination.Result {
+extension SelfCheck.Result {
     /// Failing links from which members that were not probed lately no longer count as reached.
     private static let manyFailures: Int = 4
 

@@ -83,7 +83,7 @@ extension JobWriter {
         add(job.leases)
         add(job.term)
         add(job.version)
-        add(list: job.keepers) { $0.add($1) }
+        add(list: job.replicas) { $0.add($1) }
     }
 
     fileprivate mutating func add(secondPartOf job: Job) {
@@ -174,7 +174,7 @@ extension JobReader {
     }
 
     mutating func job() -> Job {
-        var job = Job(id(), in: text(), options(), by: text(), keepers: [], at: .origin)
+        var job = Job(id(), in: text(), options(), by: text(), replicas: [], at: .origin)
         job.state = state()
         job.due = time()
         job.expiry = time()
@@ -182,7 +182,7 @@ extension JobReader {
         job.leases = count()
         job.term = UInt64(count())
         job.version = UInt64(count())
-        job.keepers = list(atMost: 1_024) { $0.text() }
+        job.replicas = list(atMost: 1_024) { $0.text() }
         if form == .second { readSecondPart(of: &job) }
         return job
     }
@@ -217,7 +217,7 @@ extension JobRecord {
         return writer.bytes
     }
 
-    /// `nil` also after a flipped bit, which could finish the job at every keeper.
+    /// `nil` also after a flipped bit, which could finish the job at every replica.
     package static func read(_ bytes: UnsafeRawBufferPointer) -> JobRecord? {
         JobReader.whole(bytes) { reader in
             var record = JobRecord(reader.job())

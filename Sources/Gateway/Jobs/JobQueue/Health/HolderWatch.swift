@@ -78,7 +78,7 @@ extension QueueMembers {
     {
         let isAdding = if case .add = request.action { true } else { false }
         var route: [String] = isAdding ? holders(of: request.queue) : servers(of: request.queue)
-        if isAdding, !route.contains(name), members[name]?.standing == .holding {
+        if isAdding, !route.contains(name), members[name]?.holderState == .holding {
             route.append(name)
         } else if holding.count > 2, isAdding || route.allSatisfy(silent.contains) {
             route = Self.owners(3, of: request.queue, among: holding)

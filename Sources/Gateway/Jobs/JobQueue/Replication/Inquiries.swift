@@ -22,7 +22,7 @@ struct Inquiries: Sendable {
     /// Queues for which something is remembered.
     private static let limit: Int = 20_000
 
-    /// What each member has last said in `PeerStanding.settledView`.
+    /// What each member has last said in `PeerState.settledView`.
     private var views: [String: UInt64] = [:]
     private var sources: [String: [String]] = [:]
     private var open: [Question: Inquiry] = [:]
@@ -70,7 +70,7 @@ struct Inquiries: Sendable {
     private mutating func sources(of queue: String, _ replica: Replica) -> [String] {
         if let known = sources[queue] { return known }
         let members: QueueMembers = replica.members
-        let away: [String] = members.members.filter { $1.standing == .away }.keys.sorted()
+        let away: [String] = members.members.filter { $1.holderState == .away }.keys.sorted()
         let groups: [(count: Int, names: [String])] = [
             (Self.holdingSources, members.holding), (Self.formerSources, members.draining),
             (Self.formerSources, away),

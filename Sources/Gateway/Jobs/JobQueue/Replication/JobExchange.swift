@@ -84,8 +84,8 @@ package struct JobExchange: Sendable {
     package mutating func setMembers(_ present: [String: QueueMember], at now: Instant) -> Bool {
         let former: [String: QueueMember] = members.members
         guard replica.members.update(present, at: now) else { return false }
-        for (member, known) in former where known.standing == .away {
-            guard let back = present[member], back.standing != .away else { continue }
+        for (member, known) in former where known.holderState == .away {
+            guard let back = present[member], back.holderState != .away else { continue }
             // A new run may have begun long ago, behind a link that was cut.
             replica.returns.noteMissed(member, at: now)
             if back.run == known.run { replica.returns.sight(member, at: now) }
@@ -205,7 +205,7 @@ package struct JobExchange: Sendable {
         var bytes = 0
         for var record in try unsent(to: member, in: &table) where bytes < Self.callBytes {
             var content: JobContent?
-            if record[member]?.state == .lacking, record.job.keepers.contains(member),
+            if record[member]?.state == .lacking, record.job.replicas.contains(member),
                 !members.isFull(member)
             {
                 content = try table.checkedContent(of: &record)
@@ -215,7 +215,7 @@ package struct JobExchange: Sendable {
             if record.isDamaged { call.calleeRun = nil }
             bytes += (content?.size ?? 0) + record.job.history.errorBytes
             sent.jobs.append(record.job)
-            if record[member]?.state != .lacking || !record.job.keepers.contains(member) {
+            if record[member]?.state != .lacking || !record.job.replicas.contains(member) {
                 sent.hasNews = true
             }
             call.entries.append(
@@ -223,7 +223,7 @@ package struct JobExchange: Sendable {
             )
         }
         call.primaries = members.newestRuns(of: Set(sent.jobs.lazy.map(\.primary)).union([member]))
-        call.standing = standing(towards: member, table.tally, at: now)
+        call.holderState = holderState(towards: member, table.tally, at: now)
         call.questions = inquiries.questions(for: member)
         sent.questions = call.questions
         if sweep.isOver, sent.jobs.count == table.tally.unsent[member] {
@@ -247,11 +247,11 @@ package struct JobExchange: Sendable {
         return urgent + rest.filter { !ids.contains($0.job.id) }
     }
 
-    private mutating func standing(towards member: String, _ tally: JobTally, at now: Instant)
-        -> PeerStanding
+    private mutating func holderState(towards member: String, _ tally: JobTally, at now: Instant)
+        -> PeerState
     {
         if sweep.isOver, tally.unsent[member] == nil { settled.insert(member) }
-        return PeerStanding(
+        return PeerState(
             absences: replica.returns.absences(of: member),
             settledView: settled.contains(member) ? members.digest : 0,
             wasMissed: replica.returns.wasJustMissed(member, at: now)
@@ -294,7 +294,7 @@ package struct JobExchange: Sendable {
                 state = .behind
             }
             replica.note(state, of: (member, reply.run), in: &record, at: now)
-            if answer != .lacking, record.job.keepers.contains(member),
+            if answer != .lacking, record.job.replicas.contains(member),
                 sent.settings == nil || state == .current
             {
                 copied.append(sent.id)
@@ -313,7 +313,7 @@ package struct JobExchange: Sendable {
     ) {
         let isLate: Bool = now - call.start > QueueBudget.step
         let wasSilent: Bool = !members.answers(member)
-        hear(reply.standing, reply.primaries, from: member, in: reply.run, at: now)
+        hear(reply.holderState, reply.primaries, from: member, in: reply.run, at: now)
         if isLate { replica.members.noteSilence(of: member, since: call.start, hasFailed: false) }
         replica.members.noteReply(of: member, in: reply.run, toCallAt: call.start, isLate: isLate)
         replica.members.note(isFull: reply.isFull, of: member)
@@ -345,7 +345,7 @@ package struct JobExchange: Sendable {
         at now: Instant
     ) throws(Table.Failure) -> JobSyncReply {
         let wasAway: Bool = members.isAway(member)
-        hear(call.standing, call.primaries, from: member, in: call.run, at: now)
+        hear(call.holderState, call.primaries, from: member, in: call.run, at: now)
         if wasAway, !members.isAway(member) { beginSweep(at: now) }
         var reply = JobSyncReply(run: replica.run, isFull: isFull, form: call.form)
         reply.primaries = members.newestRuns(of: [member])
@@ -361,12 +361,12 @@ package struct JobExchange: Sendable {
             if let key = question.key { known.jobsOfKey = try table.jobs(reusingKeyOf: key) }
             reply.knowledge.append(known)
         }
-        reply.standing = standing(towards: member, table.tally, at: now)
+        reply.holderState = holderState(towards: member, table.tally, at: now)
         return reply
     }
 
     private mutating func hear(
-        _ standing: PeerStanding,
+        _ holderState: PeerState,
         _ primaries: [String: UInt64],
         from member: String,
         in run: UInt64,
@@ -374,15 +374,15 @@ package struct JobExchange: Sendable {
     ) {
         // A member in a new run was really gone.
         if members.members[member]?.run == run { sight(member, at: now) }
-        if standing.wasMissed { replica.returns.awaitAll(at: now) }
+        if holderState.wasMissed { replica.returns.awaitAll(at: now) }
         replica.members.hear(primaries)
         replica.members.hear([member: run])
-        if replica.returns.hear(standing.absences, from: member, in: run) {
+        if replica.returns.hear(holderState.absences, from: member, in: run) {
             replica.beginEpoch()
             inquiries.doubt()
             beginSweep(at: now)
         }
-        inquiries.hear(view: standing.settledView, from: member)
+        inquiries.hear(view: holderState.settledView, from: member)
     }
 
     private mutating func beginSweep(at now: Instant) {

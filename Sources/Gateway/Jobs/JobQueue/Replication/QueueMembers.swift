@@ -5,7 +5,7 @@ import TextForms
 
 /// What gossip says of a member that has, or had, a disk for jobs.
 package struct QueueMember: Equatable, Sendable {
-    package enum Standing: Sendable {
+    package enum HolderState: Sendable {
         case holding
         /// The member is alive, and hands its jobs over.
         case draining
@@ -13,23 +13,24 @@ package struct QueueMember: Equatable, Sendable {
         case away
     }
 
-    package var standing: Standing
+    package var holderState: HolderState
     /// Names one run of the member's process; a later run has a higher number.
     package var run: UInt64
     package var form: JobForm
     /// Whether a member that is away is not expected back: it was forgotten, or drained.
     package var isRetired: Bool = false
 
-    package init(_ standing: Standing, run: UInt64, form: JobForm = .second) {
+    package init(_ holderState: HolderState, run: UInt64, form: JobForm = .second) {
         self.form = form
-        self.standing = standing
+        self.holderState = holderState
         self.run = run
     }
 }
 
 /// One member's view of the others: who holds a queue, and who cannot be reached.
 package struct QueueMembers: Sendable {
-    /// How long jobs stay with a keeper that is away or silent, so that a restart moves no backlog.
+    /// How long jobs stay with a replica that is away or silent, so that a restart moves no
+    /// backlog.
     static let restartTime: Duration = .seconds(60)
 
     /// Queues whose holders are remembered.
@@ -75,7 +76,7 @@ package struct QueueMembers: Sendable {
 
     /// The members that are drained, sorted.
     package var draining: [String] {
-        members.filter { $0.value.standing == .draining }.keys.sorted()
+        members.filter { $0.value.holderState == .draining }.keys.sorted()
     }
 
     /// The best member beside `name` that can be expected to store a job of the queue now.
@@ -88,14 +89,14 @@ package struct QueueMembers: Sendable {
     /// Whether a second copy can still be expected, if only from a member that is late.
     func mayGetPartner(for name: String, in queue: String) -> Bool {
         partner(of: name, in: queue) != nil
-            || late.contains { members[$0]?.standing == .holding && !full.contains($0) }
+            || late.contains { members[$0]?.holderState == .holding && !full.contains($0) }
     }
 
     package func form(of name: String) -> JobForm { members[name]?.form ?? .second }
 
     /// The living members of 0.5.0, sorted.
     package var earlier: [String] {
-        members.filter { $1.form == .first && $1.standing != .away }.keys.sorted()
+        members.filter { $1.form == .first && $1.holderState != .away }.keys.sorted()
     }
 
     /// The members that must keep the record of a queue's settings.
@@ -116,11 +117,11 @@ package struct QueueMembers: Sendable {
             late.remove(name)
             replies[name] = nil
             full.remove(name)
-            awaySince[name] = member.standing == .away ? awaySince[name] ?? now : nil
+            awaySince[name] = member.holderState == .away ? awaySince[name] ?? now : nil
             hear([name: member.run])
         }
         members = present
-        holding = present.filter { $0.value.standing == .holding }.keys.sorted()
+        holding = present.filter { $0.value.holderState == .holding }.keys.sorted()
         digest = holding.reduce(0) { $0 &+ Ownership(of: $1).score("\(present[$1]?.run ?? 0)") } | 1
         ranked = [:]
         awaySince = awaySince.filter { present[$0.key] != nil }
@@ -165,7 +166,7 @@ package struct QueueMembers: Sendable {
 
     /// The holders that take no jobs; only a call shows that they do so again.
     var troubled: [String] {
-        full.union(failingSince.keys).filter { members[$0]?.standing == .holding }
+        full.union(failingSince.keys).filter { members[$0]?.holderState == .holding }
     }
 
     /// - `hasFailed`: false while the call may still be answered.
@@ -176,14 +177,14 @@ package struct QueueMembers: Sendable {
 
     /// Whether gossip has seen the member's newest run end; an unknown member may just have joined.
     package func isAway(_ name: String) -> Bool {
-        guard let member = members[name], member.standing == .away else { return false }
+        guard let member = members[name], member.holderState == .away else { return false }
         return member.run >= newestRuns[name] ?? 0
     }
 
     /// Whether a call to the member can be expected to succeed.
     func answers(_ name: String) -> Bool { !isAway(name) && failingSince[name] == nil }
 
-    /// Whether another keeper may take over a job of this primary, when a worker asks for one.
+    /// Whether another replica may take over a job of this primary, when a worker asks for one.
     func isGone(_ name: String, at now: Instant) -> Bool {
         isAway(name) || failingSince[name].map { now - $0 >= QueueBudget.step } == true
     }

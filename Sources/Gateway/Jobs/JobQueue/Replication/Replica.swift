@@ -25,7 +25,7 @@ struct Replica: Sendable {
     // MARK: Changing
 
     /// Whether this member needs the payload of a job with this value.
-    func mustKeep(_ job: Job) -> Bool { job.state != .done && job.keepers.contains(name) }
+    func mustKeep(_ job: Job) -> Bool { job.state != .done && job.replicas.contains(name) }
 
     /// Gives the record a later value of its job, which every other copy must get.
     func replace(_ record: inout JobRecord, by job: Job, at now: Instant) {
@@ -38,14 +38,14 @@ struct Replica: Sendable {
         record.job.history.complete(from: former)
         if job.state == .done { record.job.finish(at: job.history.since ?? now) }
         record.offerAgain()
-        addKeepers(to: &record, heardIn: epoch)
+        addReplicas(to: &record, heardIn: epoch)
         record.endedAt = mustKeep(job) ? nil : now
         if record.endedAt != nil { record.isDamaged = false }
     }
 
-    private func addKeepers(to record: inout JobRecord, heardIn epoch: UInt64? = nil) {
-        for keeper in record.job.keepers where keeper != name && record[keeper] == nil {
-            record[keeper] = JobRecord.Copy(of: keeper, .behind, ownRun: epoch)
+    private func addReplicas(to record: inout JobRecord, heardIn epoch: UInt64? = nil) {
+        for replica in record.job.replicas where replica != name && record[replica] == nil {
+            record[replica] = JobRecord.Copy(of: replica, .behind, ownRun: epoch)
         }
     }
 
@@ -64,7 +64,7 @@ struct Replica: Sendable {
     ) {
         // An earlier call of that member, with the living job, may still be on its way.
         if record.endedAt != nil { record.endedAt = now }
-        let isRid = state == .current && !record.job.keepers.contains(member.name)
+        let isRid = state == .current && !record.job.replicas.contains(member.name)
         let copy = JobRecord.Copy(of: member.name, state, ownRun: epoch, run: member.run)
         record[member.name] = isRid ? nil : copy
     }
@@ -73,7 +73,7 @@ struct Replica: Sendable {
     func doubtCopies(of record: inout JobRecord) {
         // The disk may have been another member's.
         if record[name] != nil { record[name] = nil }
-        if record.endedAt == nil { addKeepers(to: &record) }
+        if record.endedAt == nil { addReplicas(to: &record) }
         for (index, copy) in record.copies.enumerated() where copy.state == .current {
             let present = members.members[copy.member]?.run ?? copy.run
             if copy.ownRun != epoch || copy.run != present || members.hasRestarted(since: copy) {
@@ -150,7 +150,7 @@ struct Replica: Sendable {
         members.answers(member) || returns.awaitsAll(at: now)
     }
 
-    /// Whether nothing can have happened to the job that its other keepers have not told.
+    /// Whether nothing can have happened to the job that its other replicas have not told.
     ///
     /// A member that was frozen or cut off does not know that, so it needs a recent reply of each.
     func mayHandOut(_ record: JobRecord, at now: Instant) -> Bool {
@@ -163,7 +163,7 @@ struct Replica: Sendable {
 
     /// Makes this member the job's primary if it may be; false if it must not change the job now.
     ///
-    /// After a start, and for a new job, the other keepers must answer first: one of them may have
+    /// After a start, and for a new job, the other replicas must answer first: one of them may have
     /// taken the job over or finished it, or may know its id from an earlier request.
     func claim(_ record: inout JobRecord, at now: Instant) -> Bool {
         guard record.endedAt == nil,
@@ -181,24 +181,24 @@ struct Replica: Sendable {
 
     /// Takes the next step that brings a job to the present holders of its queue.
     ///
-    /// The holders become keepers first. Once they have the job, the first becomes the primary, and
-    /// that one drops the other keepers.
+    /// The holders become replicas first. Once they have the job, the first becomes the primary,
+    /// and that one drops the other replicas.
     mutating func place(_ record: inout JobRecord, at now: Instant) {
         guard record.endedAt == nil else { return placeKey(of: &record, at: now) }
-        let keepers = record.job.keepers
+        let replicas = record.job.replicas
         let queue = record.job.queue
         let holders =
             record.job.settings == nil ? members.rank(queue) : members.settingsHolders(of: queue)
         let isInPlace =
-            record.job.primary == holders.first && keepers.count == holders.count
-            && holders.allSatisfy(keepers.contains) && keepers.contains(name)
+            record.job.primary == holders.first && replicas.count == holders.count
+            && holders.allSatisfy(replicas.contains) && replicas.contains(name)
         if isInPlace, !record.copies.contains(where: { isMissing($0, at: now) }) { return }
         func isCurrent(_ member: String) -> Bool {
             guard member != name else { return !record.isDamaged }
             return record[member]?.state == .current && record[member]?.ownRun == epoch
         }
-        // A cloned disk drops its copy: the keepers would never tell the clone of the job's end.
-        if !keepers.contains(name), keepers.allSatisfy(isCurrent) {
+        // A cloned disk drops its copy: the replicas would never tell the clone of the job's end.
+        if !replicas.contains(name), replicas.allSatisfy(isCurrent) {
             record.isDamaged = false
             return record.endedAt = now
         }
@@ -208,16 +208,16 @@ struct Replica: Sendable {
         guard !waits || record.job.primary == name && server != name, claim(&record, at: now)
         else { return }
         let missing = (holders + substitute(for: record, at: now)).filter {
-            !record.job.keepers.contains($0)
+            !record.job.replicas.contains($0)
         }
         if !missing.isEmpty, !waits {
-            change(&record, at: now) { $0.keep(at: Set($0.keepers + missing)) }
+            change(&record, at: now) { $0.keep(at: Set($0.replicas + missing)) }
             for member in missing { record[member]?.state = .lacking }
         } else if server != name {
             // A holder that does not answer would leave the job without a primary.
             guard isCurrent(server), members.answers(server) else { return }
             change(&record, at: now) { $0.pass(to: server) }
-        } else if keepers.count > 2, holders.count == 2, holders.first == name,
+        } else if replicas.count > 2, holders.count == 2, holders.first == name,
             holders.allSatisfy({ isCurrent($0) && members.answers($0) })
         {
             change(&record, at: now) { $0.keep(at: Set(holders)) }
@@ -233,16 +233,16 @@ struct Replica: Sendable {
             !awaitsRestart(record, server: server, at: now)
         else { return }
         // No tombstone replaces another, so each member may have a list of its own.
-        record.job.keepers = Set(record.job.keepers + missing).sorted()
+        record.job.replicas = Set(record.job.replicas + missing).sorted()
         for member in missing {
             record[member] = JobRecord.Copy(of: member, .behind, ownRun: epoch)
         }
     }
 
-    /// Whether a keeper that has the job may be back soon, and workers do not need it.
+    /// Whether a replica that has the job may be back soon, and workers do not need it.
     private func awaitsRestart(_ record: JobRecord, server: String, at now: Instant) -> Bool {
-        record.job.keepers.contains(server)
-            && record.job.keepers.contains {
+        record.job.replicas.contains(server)
+            && record.job.replicas.contains {
                 members.mayBeRestarting($0, at: now) && record[$0]?.state != .lacking
             }
     }
@@ -251,7 +251,7 @@ struct Replica: Sendable {
         copy.state == .lacking || members.isLongSilent(copy.member, at: now)
     }
 
-    /// Another member for the second copy, if no other keeper has the job or can store it.
+    /// Another member for the second copy, if no other replica has the job or can store it.
     func substitute(for record: JobRecord, at now: Instant) -> [String] {
         let isStuck = record.copies.allSatisfy {
             members.isAway($0.member) || isMissing($0, at: now) && !members.takesJobs($0.member)

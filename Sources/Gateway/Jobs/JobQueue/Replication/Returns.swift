@@ -6,7 +6,7 @@ import Determinism
 ///
 /// Each member counts how often it has done a silent primary's work, and tells that primary.
 struct Returns: Sendable {
-    /// How long a member that seems to be back waits for the keepers that it has lost sight of.
+    /// How long a member that seems to be back waits for the replicas that it has lost sight of.
     private static let wait: Duration = QueueBudget.step + QueueBudget.probePause * 1.5
 
     /// The primaries that have not yet heard all that was done with their jobs here.
@@ -73,6 +73,6 @@ struct Returns: Sendable {
         waitEnd = max(waitEnd ?? now, now + QueueBudget.probePause * 2)
     }
 
-    /// Whether jobs wait also for keepers that are away or silent.
+    /// Whether jobs wait also for replicas that are away or silent.
     func awaitsAll(at now: Instant) -> Bool { waitEnd.map { now < $0 } == true }
 }

@@ -52,7 +52,7 @@ package struct Holder: Sendable {
     private var senders = WaitingSenders()
     /// The requests that wait for what other members know.
     private var deferred: [(request: QueueRequest, ticket: Ticket)] = []
-    /// Leases to give back as soon as the keepers of their jobs have answered.
+    /// Leases to give back as soon as the replicas of their jobs have answered.
     private var undelivered: [LeaseToken] = []
     /// Whether a member has fallen silent or is full, so that senders need another one.
     private var needsSubstitutes: Bool = false
@@ -321,7 +321,7 @@ package struct Holder: Sendable {
         return nil
     }
 
-    /// Whether a job needs no further copy: it is done, was handed over, or another keeper has it.
+    /// Whether a job needs no further copy: it is done, was handed over, or another replica has it.
     private func isCopied(_ record: JobRecord) -> Bool {
         record.endedAt != nil
             || record.copies.contains { $0.state != .lacking && !members.isAway($0.member) }

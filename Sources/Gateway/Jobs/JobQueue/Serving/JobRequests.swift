@@ -49,14 +49,14 @@ package struct JobRequests: Sendable {
     ) throws(Table.Failure) -> Bool {
         guard try table.record(id) == nil else { return false }
         let others = replica.members.holders(of: queue).filter { $0 != replica.name }
-        let keepers = (others + [replica.name]).sorted()
+        let replicas = (others + [replica.name]).sorted()
         var record = JobRecord(
-            Job(id, in: queue, options, by: replica.name, keepers: keepers, at: now)
+            Job(id, in: queue, options, by: replica.name, replicas: replicas, at: now)
         )
         record.job.history.added = now
         record.copies = others.map { JobRecord.Copy(of: $0, .lacking, ownRun: nil) }
         for member in replica.substitute(for: record, at: now) {
-            record.job.keep(at: Set(keepers + [member]))
+            record.job.keep(at: Set(replicas + [member]))
             record[member] = JobRecord.Copy(of: member, .lacking, ownRun: nil)
         }
         try table.save(record, content: content)
@@ -72,9 +72,9 @@ package struct JobRequests: Sendable {
     ) throws(Table.Failure) {
         let id: Job.ID = JobIDs.settings(of: queue)
         let former: JobRecord? = try table.record(id)
-        let kept: [String] = former?.endedAt == nil ? former?.job.keepers ?? [] : []
+        let kept: [String] = former?.endedAt == nil ? former?.job.replicas ?? [] : []
         let partner: String? = replica.members.partner(of: replica.name, in: queue)
-        let keepers = Set(
+        let replicas = Set(
             kept + replica.members.settingsHolders(of: queue) + [
                 partner ?? replica.name, replica.name,
             ]
@@ -84,7 +84,7 @@ package struct JobRequests: Sendable {
             in: queue,
             JobOptions(),
             by: replica.name,
-            keepers: keepers.sorted(),
+            replicas: replicas.sorted(),
             at: now
         )
         job.settings = settings
@@ -217,9 +217,9 @@ package struct JobRequests: Sendable {
     {
         // The token is a client's text, and a tombstone would wait long for an invented member.
         let giver = replica.members.members[token.member] == nil ? replica.name : token.member
-        let keepers = Set(replica.members.holders(of: queue) + [giver]).sorted()
+        let replicas = Set(replica.members.holders(of: queue) + [giver]).sorted()
         return JobRecord(
-            Job(token.job, in: queue, JobOptions(), by: giver, keepers: keepers, at: now)
+            Job(token.job, in: queue, JobOptions(), by: giver, replicas: replicas, at: now)
         )
     }
 

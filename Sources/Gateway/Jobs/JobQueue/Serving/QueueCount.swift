@@ -45,7 +45,7 @@ package struct JobHoldings: Equatable, Sendable {
 extension JobRequests {
     /// Counts the jobs whose primary is this member.
     ///
-    /// If a job's primary is gone, the reachable keeper with the first name counts the job.
+    /// If a job's primary is gone, the reachable replica with the first name counts the job.
     func count<Table: JobTable>(_ queue: String, in table: inout Table, at now: Instant)
         throws(Table.Failure) -> QueueCount
     {

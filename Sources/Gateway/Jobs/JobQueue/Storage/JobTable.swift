@@ -36,7 +36,7 @@ package struct JobRecord: Equatable, Sendable {
     /// A tombstone has no payload, and keeps a late call from bringing the job back. So this is the
     /// time of the last call about it.
     package var endedAt: Instant?
-    /// Whether this member's content has failed its check, and must come from another keeper.
+    /// Whether this member's content has failed its check, and must come from another replica.
     package var isDamaged: Bool = false
 
     package init(_ job: Job) { self.job = job }

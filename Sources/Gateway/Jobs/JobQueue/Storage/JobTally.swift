@@ -7,7 +7,7 @@ package struct JobTally: Sendable {
     /// A record, and the size of its content.
     package typealias Entry = (record: JobRecord, bytes: Int)
 
-    /// Another keeper that has a job's payload, or that the sender still waits for.
+    /// Another replica that has a job's payload, or that the sender still waits for.
     struct Partner: Equatable, Sendable {
         let member: String
         /// See `JobRecord.Copy.run`.
@@ -135,7 +135,7 @@ package struct JobTally: Sendable {
 
 extension JobRecord {
     private func isPartner(_ copy: Copy) -> Bool {
-        (copy.state != .lacking || copy.ownRun == nil) && job.keepers.contains(copy.member)
+        (copy.state != .lacking || copy.ownRun == nil) && job.replicas.contains(copy.member)
     }
 
     fileprivate var partners: [JobTally.Partner] {

@@ -37,7 +37,7 @@ package struct Job: Equatable, Sendable {
     package var term: UInt64 = 1
     package var version: UInt64 = 1
     /// The members that must keep the payload, sorted; the primary is one of them.
-    package var keepers: [String]
+    package var replicas: [String]
     package var history = JobHistory()
     /// Set if this is no job, but the record of its queue's settings, which is kept like one.
     package var settings: StoredSettings?
@@ -47,7 +47,7 @@ package struct Job: Equatable, Sendable {
         in queue: String,
         _ options: JobOptions,
         by primary: String,
-        keepers: [String],
+        replicas: [String],
         at now: Instant
     ) {
         self.id = id
@@ -56,7 +56,7 @@ package struct Job: Equatable, Sendable {
         self.primary = primary
         due = now + options.delay
         expiry = due + options.ttl
-        self.keepers = keepers
+        self.replicas = replicas
     }
 
     /// Whether three attempts have failed; at the default back-off, that takes 15 to 30 s.
@@ -67,14 +67,14 @@ package struct Job: Equatable, Sendable {
     /// Whether this value replaces `other`; all members rank two values alike.
     ///
     /// The primary ranks before the version. Otherwise two primaries of one term could take turns
-    /// at dropping each other's keepers, until no copy is left.
+    /// at dropping each other's replicas, until no copy is left.
     package func supersedes(_ other: Job) -> Bool {
         if revision != other.revision { return revision > other.revision }
         if state == .done || other.state == .done { return other.state != .done }
         let own = (term, primary, version, state.rawValue, leases)
         let theirs = (other.term, other.primary, other.version, other.state.rawValue, other.leases)
         // A primary whose disk was set back gives one version to two values.
-        return own == theirs ? other.keepers.lexicographicallyPrecedes(keepers) : own > theirs
+        return own == theirs ? other.replicas.lexicographicallyPrecedes(replicas) : own > theirs
     }
 
     /// The job with its times on another clock, so that only durations cross the wire.
@@ -131,12 +131,12 @@ package struct Job: Equatable, Sendable {
     }
 
     mutating func keep(at members: Set<String>) {
-        keepers = members.sorted()
+        replicas = members.sorted()
         version += 1
     }
 
     mutating func pass(to member: String) {
-        if !keepers.contains(member) { keepers = (keepers + [member]).sorted() }
+        if !replicas.contains(member) { replicas = (replicas + [member]).sorted() }
         primary = member
         term += 1
     }

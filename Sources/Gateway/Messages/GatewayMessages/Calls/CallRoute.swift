@@ -47,7 +47,7 @@ package struct CallRoute: Sendable {
             throw refusal
         }
         guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
-        let order = CallOrder(member, method, body: request.body, timeout: timeout)
+        let outgoing = OutgoingCall(member, method, body: request.body, timeout: timeout)
         var fields: HeaderFields = [
             "Content-Type": "application/octet-stream", "Cache-Control": "no-store",
         ]
@@ -58,7 +58,7 @@ package struct CallRoute: Sendable {
             [fields] () async throws(Problem) in
             var response: Response
             do throws(Problem) {
-                response = Response(fields: fields, body: try await reply(to: order))
+                response = Response(fields: fields, body: try await reply(to: outgoing))
             } catch {
                 response = error.response
             }
@@ -67,15 +67,15 @@ package struct CallRoute: Sendable {
         }
     }
 
-    private func reply(to order: CallOrder) async throws(Problem) -> [UInt8] {
+    private func reply(to outgoing: OutgoingCall) async throws(Problem) -> [UInt8] {
         do throws(CallError) {
-            return try await order.reply(atMost: broker.bodyLimit, by: access.node.call)
+            return try await outgoing.reply(atMost: broker.bodyLimit, by: access.node.call)
         } catch .unknownMember {
             // The node's table lacks the member; the roster knows whether it ever was one.
-            _ = try access.roster.member(named: order.member)
-            throw .membersNotAlive([order.member])
+            _ = try access.roster.member(named: outgoing.member)
+            throw .membersNotAlive([outgoing.member])
         } catch {
-            throw .call(error, order.member, method: order.method)
+            throw .call(error, outgoing.member, method: outgoing.method)
         }
     }
 

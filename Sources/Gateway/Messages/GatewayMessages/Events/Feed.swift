@@ -27,7 +27,7 @@ package final class Feed: Sendable {
         var log: EventLog
         var repeats = DuplicateFilter()
         var repeated: UInt64 = 0
-        /// Where the gateway of this node listens; `nil` until it does.
+        /// Where the API server of this node listens; `nil` until it does.
         var address: String?
         var hook: (@Sendable (_ arePings: Bool) -> Void)?
 

@@ -139,7 +139,7 @@ package final class ConsumerQueue: Sendable {
         }
     }
 
-    /// Each self-examination calls this, which also sets the gauge.
+    /// Each self-check calls this, which also sets the gauge.
     package func findStuck(_ completion: @escaping @Sendable ([StuckConsumer]?) -> Void) {
         let occasional: Set<String> = state.withLock { Set($0.hasWaited.filter { !$1 }.keys) }
         journal.perform(.stuckConsumers(occasional: occasional)) { [self] result in

@@ -122,7 +122,7 @@ struct AckRequest: Equatable, Sendable {
 
     init(_ request: Request) throws(Problem) {
         try request.requireJSON()
-        var reader = try BodyReader(request.body)
+        var reader = try JSONBodyReader(request.body)
         var (consumer, sequences): (String?, [UInt64]?)
         while let name = try reader.nextName() {
             switch name {

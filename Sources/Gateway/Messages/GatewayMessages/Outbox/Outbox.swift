@@ -82,7 +82,7 @@ package final class Outbox: Sendable {
 
     private func followKeys() { follower.check(delivery.wake) }
 
-    /// Answers the requests that wait, because the gateway ends.
+    /// Answers the requests that wait, because the API server ends.
     package func endWaits() { results.waits.end() }
 
     // MARK: What waits
@@ -127,51 +127,56 @@ package final class Outbox: Sendable {
     /// Stores messages in one commit with their idempotency key.
     ///
     /// - Throws: if nothing is stored.
-    func post(_ order: DurableOrder) async throws(Problem) -> Stored {
+    func post(_ outgoing: DurableRequest) async throws(Problem) -> Stored {
         while true {
             let version: UInt64 = results.waits.roomVersion
             let isEmpty: Bool = journal.statistics.outboxMessages == 0
-            switch try await store(order) {
+            switch try await store(outgoing) {
             case .full(let name, let held):
                 // A batch that an empty outbox refuses will never fit.
-                guard let end = order.waitsUntil, !isEmpty, await hasRoom(since: version, by: end)
+                guard let end = outgoing.waitsUntil, !isEmpty,
+                    await hasRoom(since: version, by: end)
                 else {
                     throw .outboxFull(for: name, holding: held, reason(for: name))
                 }
             case .waiting(let numbers, let refused):
-                for recipient in order.recipients { delivery.wake(recipient) }
-                if let ttl = order.posts.lazy.map(\.ttl).min() { expire(in: ttl) }
-                if follower.note(order.posts) { followKeys() }
+                for recipient in outgoing.recipients { delivery.wake(recipient) }
+                if let ttl = outgoing.posts.lazy.map(\.ttl).min() { expire(in: ttl) }
+                if follower.note(outgoing.posts) { followKeys() }
                 if !refused.isEmpty {
-                    results.countRefused(order.statuses(refused).count { $0 == .refused })
+                    results.countRefused(outgoing.statuses(refused).count { $0 == .refused })
                 }
-                return Stored(numbers: numbers, refused: refused, response: order.response(refused))
+                return Stored(
+                    numbers: numbers,
+                    refused: refused,
+                    response: outgoing.response(refused)
+                )
             }
         }
     }
 
-    private func store(_ order: DurableOrder) async throws(Problem) -> OutboxAnswer {
-        let away = order.unnamed.filter { !roster.isPresent($0) }
-        var operation = JournalOperation.post(order.posts, dispensable: away)
-        if let key = order.key {
+    private func store(_ outgoing: DurableRequest) async throws(Problem) -> OutboxAnswer {
+        let away = outgoing.unnamed.filter { !roster.isPresent($0) }
+        var operation = JournalOperation.post(outgoing.posts, dispensable: away)
+        if let key = outgoing.key {
             operation = operation.storing(key: key.text, digest: key.digest) { answer in
                 guard case .waiting(_, let refused) = answer else { return nil }
-                return StoredResponse(order.response(refused))
+                return StoredResponse(outgoing.response(refused))
             }
         }
         let result = await withCheckedContinuation { continuation in
             journal.perform(operation) { [results] result in
-                if order.isFollowed, case .success(.waiting(let numbers, let refused)) = result,
+                if outgoing.isFollowed, case .success(.waiting(let numbers, let refused)) = result,
                     !numbers.isEmpty
                 {
-                    results.waits.add(numbers, order.statuses(refused))
+                    results.waits.add(numbers, outgoing.statuses(refused))
                 }
                 continuation.resume(returning: result)
             }
         }
         switch result {
         case .success(let answer): return answer
-        case .failure(.tooLarge(_, let limit)) where order.waitsUntil != nil:
+        case .failure(.tooLarge(_, let limit)) where outgoing.waitsUntil != nil:
             throw .tooLargeForJournal(limit: limit)
         case .failure(let error): throw .journal(error)
         }
@@ -194,8 +199,8 @@ package final class Outbox: Sendable {
     /// Makes `response` the one that a repetition of the request gets, and returns it.
     ///
     /// If that fails, a repetition gets the response of the commit, which is true as well.
-    func conclude(_ order: DurableOrder, with response: Response) async -> Response {
-        guard let key = order.key else { return response }
+    func conclude(_ outgoing: DurableRequest, with response: Response) async -> Response {
+        guard let key = outgoing.key else { return response }
         try? await journal.perform(.replaceResponse(of: key.text, with: StoredResponse(response)))
         return response
     }
@@ -253,7 +258,7 @@ package final class Outbox: Sendable {
 }
 
 /// The durable messages of one request.
-struct DurableOrder: Sendable {
+struct DurableRequest: Sendable {
     let posts: [OutboxPost]
     /// The recipients of all messages, each once.
     let recipients: [String]

@@ -67,7 +67,9 @@ final class OutboxDriver: Sendable {
     /// Why the messages for a member wait, if there are any.
     func reason(for name: String) -> OutboxReason {
         guard access.roster.isPresent(name) else { return .memberAway }
-        return switch state.withLock({ $0.exchange.obstacle(for: name, at: MonotonicClock.now) }) {
+        return
+            switch state.withLock({ $0.exchange.failureReason(for: name, at: MonotonicClock.now) })
+        {
         case .inboxFull: .inboxFull
         case .notConfirmed: .notConfirmed
         case nil: .sending
@@ -169,12 +171,12 @@ final class OutboxDriver: Sendable {
     }
 
     private func sendAlone(_ message: OutboxMessage) async -> OutboxRequest.Completion? {
-        var order = SendOrder(to: .named([message.recipient]), payload: message.payload)
-        order.confirm = .delivered
-        order.isOrdered = true
-        order.topic = message.topic
+        var outgoing = MessageRequest(to: .named([message.recipient]), payload: message.payload)
+        outgoing.confirm = .delivered
+        outgoing.isOrdered = true
+        outgoing.topic = message.topic
         let result = await withCheckedContinuation { continuation in
-            access.node.send(order) { continuation.resume(returning: $0) }
+            access.node.send(outgoing) { continuation.resume(returning: $0) }
         }
         guard case .success(let deliveries) = result, let delivery = deliveries.first else {
             return nil

@@ -98,7 +98,8 @@ final class OutboxWaits: Sendable {
         }
     }
 
-    /// Waits until `roomVersion` has grown; false if the time is over first, or the gateway ends.
+    /// Waits until `roomVersion` has grown; false if the time is over first, or the API server
+    /// ends.
     func hasRoom(since version: UInt64, within timeout: Duration) async -> Bool {
         let (key, change): (UInt64, AsyncStream<Void>?) = state.withLock { state in
             state.lastRoomWaiter += 1

@@ -29,16 +29,16 @@ final class QueryAsker: Sendable {
     /// over.
     ///
     /// Throws if the query was not sent; then `answers` has not begun.
-    func ask(_ order: QueryOrder, _ answers: some QueryAnswers) async throws(Problem) {
+    func ask(_ outgoing: QueryRequest, _ answers: some QueryAnswers) async throws(Problem) {
         defer { underWay.subtract(1, ordering: .relaxed) }
         guard underWay.add(1, ordering: .relaxed).newValue <= Self.limit else {
             throw .tooManyQueries(limit: Self.limit)
         }
-        let members = try order.members(in: access.roster)
-        if access.node.speaksSerf, let question = order.question(for: members) {
+        let members = try outgoing.members(in: access.roster)
+        if access.node.speaksSerf, let question = outgoing.question(for: members) {
             try await gossip(question, answers)
         } else {
-            await call(members, order, answers)
+            await call(members, outgoing, answers)
         }
     }
 
@@ -69,17 +69,17 @@ final class QueryAsker: Sendable {
 
     private func call(
         _ members: [String],
-        _ order: QueryOrder,
+        _ outgoing: QueryRequest,
         _ answers: some QueryAnswers
     ) async {
         answers.begin()
         let start = ContinuousClock.now
         let limit = min(PeerMethod.query.rules.replyLimit, Self.answerBytes / max(1, members.count))
-        let body = QueryMessage(name: order.name, payload: order.payload).bytes
-        let timeout: Duration = order.timeout ?? Self.usualTimeout
+        let body = QueryMessage(name: outgoing.name, payload: outgoing.payload).bytes
+        let timeout: Duration = outgoing.timeout ?? Self.usualTimeout
         var silent: [String] = []
         await FanOut.ask(members) { [node = access.node] member -> CallResult in
-            let call = CallOrder(member, PeerMethod.query.rawValue, body: body, timeout: timeout)
+            let call = OutgoingCall(member, PeerMethod.query.rawValue, body: body, timeout: timeout)
             do throws(CallError) {
                 return .success(try await call.reply(atMost: limit, by: node.call))
             } catch {

@@ -40,9 +40,9 @@ struct BatchRequest: Sendable {
         timeout = shared.timeout
         durable = shared.durable
         var isDurabilityKnown = !request.query.all("durable").isEmpty
-        var reader = BodyReader(lines: request.body)
+        var reader = JSONBodyReader(lines: request.body)
         for (number, range) in JSONLines(request.body) {
-            guard lines.count < BatchOrder.copyLimit else { throw .tooManyCopies }
+            guard lines.count < MessageBatch.copyLimit else { throw .tooManyCopies }
             if lines.isEmpty {
                 lines.reserveCapacity(min(request.body.count / range.count + 1, Self.reservedLines))
             }

@@ -39,15 +39,15 @@ package struct BatchRoute: Sendable {
         let time = batch.timeout + Deadline.nodeTimeout
         return try keys.once(request, within: time) { () throws(Problem) in
             let claim = RequestClaim()
-            var order = BatchOrder(
+            var outgoing = MessageBatch(
                 messages: try batch.messages(by: access),
                 confirm: batch.wait ?? .sent,
                 timeout: batch.timeout
             )
-            order.claim = claim
+            outgoing.claim = claim
             let deadline = Deadline(time) { Problem.late(claim).response }
-            return .task(deadline) { [order] () async throws(Problem) in
-                try response(to: await access.node.send(order), batch)
+            return .task(deadline) { [outgoing] () async throws(Problem) in
+                try response(to: await access.node.send(outgoing), batch)
             }
         }
     }

@@ -39,7 +39,7 @@ struct DurableBatch: Sendable {
             let names = (isForAll ? others : nil) ?? message.recipients.durableNames(in: snapshot)
             if isForAll { others = names } else { named.formUnion(names) }
             copies += names.count
-            guard copies <= BatchOrder.copyLimit else { throw .tooManyCopies }
+            guard copies <= MessageBatch.copyLimit else { throw .tooManyCopies }
             posts.append(
                 OutboxPost(
                     line.payload,
@@ -56,23 +56,23 @@ struct DurableBatch: Sendable {
 
     /// Stores all lines in one commit with the key; a full outbox makes the request wait.
     func store(in outbox: Outbox, key: RequestKey?) async throws(Problem) -> Response {
-        var order = DurableOrder(posts: posts, unnamed: unnamed, key: key) { refused in
+        var outgoing = DurableRequest(posts: posts, unnamed: unnamed, key: key) { refused in
             response(listsPending: false, outbox) { _, name in
                 refused.contains(name) ? .refused : .waiting
             }
         }
-        order.waitsUntil = begun + request.timeout
-        order.isFollowed = request.wait != nil
-        if let unknown = try await outbox.unknownMembers(among: order.recipients) {
+        outgoing.waitsUntil = begun + request.timeout
+        outgoing.isFollowed = request.wait != nil
+        if let unknown = try await outbox.unknownMembers(among: outgoing.recipients) {
             let first = posts.firstIndex { $0.recipients.contains(unknown[0]) } ?? 0
             throw roster.problem(withUnknown: unknown).inLine(request.lines[first].number)
         }
-        let stored = try await outbox.post(order)
-        guard order.isFollowed,
+        let stored = try await outbox.post(outgoing)
+        guard outgoing.isFollowed,
             let statuses = await outbox.statuses(of: stored, until: begun + request.timeout)
         else { return stored.response }
         let last = response(listsPending: true, outbox) { position, _ in statuses[position] }
-        return await outbox.conclude(order, with: last)
+        return await outbox.conclude(outgoing, with: last)
     }
 
     /// - `status`: returns the status of a copy, given its position and its recipient.

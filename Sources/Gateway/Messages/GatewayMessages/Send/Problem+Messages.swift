@@ -16,7 +16,7 @@ extension Problem {
         case .membersNotAlive(let names): .membersNotAlive(names)
         case .payloadTooLarge(let limit): .payloadTooLarge(limit: limit)
         case .overloaded: .overloaded
-        // The gateway does not wait in a task that could be cancelled.
+        // The API server does not wait in a task that could be cancelled.
         case .stopped, .cancelled: .nodeStopped
         }
     }
@@ -25,7 +25,7 @@ extension Problem {
         switch error {
         case .payloadTooLarge(let limit): .payloadTooLarge(limit: limit)
         case .queueFull: .overloaded
-        // The gateway does not wait until the broadcast has been gossiped.
+        // The API server does not wait until the broadcast has been gossiped.
         case .timedOut, .stopped, .cancelled: .nodeStopped
         }
     }
@@ -77,7 +77,7 @@ extension Problem {
     }
 
     static let tooManyCopies: Problem = batchTooLarge(
-        "makes more than \(BatchOrder.copyLimit) copies, one for each recipient of each line"
+        "makes more than \(MessageBatch.copyLimit) copies, one for each recipient of each line"
     )
 
     static let tooManyLookups: Problem = batchTooLarge(

@@ -54,12 +54,12 @@ struct SendRequest {
     }
 
     init(json body: [UInt8]) throws(Problem) {
-        var reader = try BodyReader(body)
+        var reader = try JSONBodyReader(body)
         try read(from: &reader)
     }
 
     /// Reads the members of a JSON body; options that it leaves out stay as they are.
-    mutating func read(from reader: inout BodyReader) throws(Problem) {
+    mutating func read(from reader: inout JSONBodyReader) throws(Problem) {
         var fields = PayloadFields()
         var isAddressed = false
         var chosen: SendRecipients?
@@ -83,7 +83,7 @@ struct SendRequest {
     /// Reads an option, or a member that adds to the choice of recipients; refuses any other.
     private mutating func readMember(
         _ name: String,
-        from reader: inout BodyReader,
+        from reader: inout JSONBodyReader,
         chosen: inout SendRecipients?
     ) throws(Problem) {
         let isOption: Bool = try readOption(
@@ -252,15 +252,20 @@ struct SendRequest {
     }
 
     /// Returns the order for the node; chosen members are looked up now.
-    func order(by access: NodeAccess) throws(Problem) -> SendOrder {
+    func outgoing(by access: NodeAccess) throws(Problem) -> MessageRequest {
         let members = try recipients.members(by: access, following: follows)
         if wait == .delivered, !durable {
             try members.requireConfirmation(ofBytes: payload.count, by: access)
         }
-        var order = SendOrder(to: members, payload: payload, reliable: reliable, timeout: timeout)
-        order.topic = topic
-        order.confirm = wait ?? .sent
-        return order
+        var outgoing = MessageRequest(
+            to: members,
+            payload: payload,
+            reliable: reliable,
+            timeout: timeout
+        )
+        outgoing.topic = topic
+        outgoing.confirm = wait ?? .sent
+        return outgoing
     }
 }
 
@@ -301,7 +306,7 @@ extension Recipients {
     }
 }
 
-extension BodyReader {
+extension JSONBodyReader {
     /// Reads a name, a non-empty array of names, or a `MemberChoice`.
     mutating func recipients(_ field: String) throws(Problem) -> SendRecipients {
         guard try enterInnerObject() else { return .members(.named(try names(field))) }

@@ -56,33 +56,33 @@ package struct SendRoute: Sendable {
 
     private func send(_ request: Request) throws(Problem) -> Handling {
         let message = try SendRequest(request)
-        let order = try message.order(by: access)
-        if message.durable { return try store(message, order, request) }
+        let outgoing = try message.outgoing(by: access)
+        if message.durable { return try store(message, outgoing, request) }
         // A client that says how far the message is followed also gets the receipts.
         let publishesReceipts = message.wait != nil
-        let time = order.timeout + Deadline.nodeTimeout
+        let time = outgoing.timeout + Deadline.nodeTimeout
         return try keys.once(request, within: time) {
             let claim = RequestClaim()
             return .callback(Deadline(time) { Problem.late(claim).response }) { responder in
-                carryOut(order, claim, publishesReceipts: publishesReceipts, responder)
+                carryOut(outgoing, claim, publishesReceipts: publishesReceipts, responder)
             }
         }
     }
 
     private func carryOut(
-        _ order: SendOrder,
+        _ outgoing: MessageRequest,
         _ claim: RequestClaim,
         publishesReceipts: Bool,
         _ responder: Responder
     ) {
         let id = MessageID.now()
-        var order = order
-        order.claim = claim
-        order.progress = { [receipts] index, delivery in
+        var outgoing = outgoing
+        outgoing.claim = claim
+        outgoing.progress = { [receipts] index, delivery in
             receipts.update(id, index, .direct(delivery))
         }
-        let confirm = order.confirm
-        access.node.send(order) { [receipts, roster = access.roster] result in
+        let confirm = outgoing.confirm
+        access.node.send(outgoing) { [receipts, roster = access.roster] result in
             switch result {
             case .failure(let error):
                 responder.complete { roster.problem(of: error).response }
@@ -130,7 +130,7 @@ package struct BroadcastRoute: Sendable {
     private static func payload(_ request: Request) throws(Problem) -> [UInt8] {
         try request.query.allow()
         guard try BodyType(request) == .json else { return request.body }
-        var reader = try BodyReader(request.body)
+        var reader = try JSONBodyReader(request.body)
         var fields = PayloadFields()
         while let field = try reader.nextField() {
             guard try fields.read(field, from: &reader) else {
@@ -163,20 +163,20 @@ package struct BroadcastRoute: Sendable {
 extension SendRoute {
     private func store(
         _ message: SendRequest,
-        _ order: SendOrder,
+        _ outgoing: MessageRequest,
         _ request: Request
     ) throws(Problem) -> Handling {
         guard let outbox else { throw .noJournal }
-        guard order.payload.count <= OutboxBatch.payloadLimit else {
+        guard outgoing.payload.count <= OutboxBatch.payloadLimit else {
             throw .payloadTooLarge(limit: OutboxBatch.payloadLimit)
         }
         let snapshot = access.roster.soFar.snapshot
-        let recipients = order.recipients.durableNames(in: snapshot)
+        let recipients = outgoing.recipients.durableNames(in: snapshot)
         let id = MessageID.now()
         let wait = message.wait
-        let timeout = order.timeout
+        let timeout = outgoing.timeout
         let post = OutboxPost(
-            order.payload,
+            outgoing.payload,
             topic: message.topic,
             to: recipients,
             as: id,
@@ -191,21 +191,21 @@ extension SendRoute {
                 .durable(.waiting, recipient: $0, bytes: post.payload.count, milliseconds: 0)
             }
         )
-        let unnamed = order.recipients == .everyoneElse ? Set(recipients) : []
+        let unnamed = outgoing.recipients == .everyoneElse ? Set(recipients) : []
         return try keys.onceInJournal(request, within: .journal(after: timeout)) {
             key async throws(Problem) in
             if let unknown = try await outbox.unknownMembers(among: recipients) {
                 throw access.roster.problem(withUnknown: unknown)
             }
-            var order = DurableOrder(posts: [post], unnamed: unnamed, key: key) { refused in
+            var outgoing = DurableRequest(posts: [post], unnamed: unnamed, key: key) { refused in
                 sent.failing(refused).answer(outbox)
             }
-            order.isFollowed = wait != nil
-            let stored = try await self.post(order, as: sent, to: outbox)
-            guard order.isFollowed else { return stored.response }
+            outgoing.isFollowed = wait != nil
+            let stored = try await self.post(outgoing, as: sent, to: outbox)
+            guard outgoing.isFollowed else { return stored.response }
             _ = await outbox.statuses(of: stored, until: MonotonicClock.now + timeout)
             return await outbox.conclude(
-                order,
+                outgoing,
                 with: receipts[id]?.answer(outbox) ?? stored.response
             )
         }
@@ -213,14 +213,14 @@ extension SendRoute {
 
     /// Puts a message into the outbox; throws if there is no room.
     private func post(
-        _ order: DurableOrder,
+        _ outgoing: DurableRequest,
         as message: SentMessage,
         to outbox: Outbox
     ) async throws(Problem) -> Outbox.Stored {
         // Added before it is posted, so that no delivery can come before it.
         receipts.add(message)
         do throws(Problem) {
-            let stored = try await outbox.post(order)
+            let stored = try await outbox.post(outgoing)
             for (index, copy) in message.failing(stored.refused).copies.enumerated()
             where copy.status == .failed {
                 receipts.update(message.id, index, copy)

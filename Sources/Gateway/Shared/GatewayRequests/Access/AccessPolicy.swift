@@ -90,7 +90,7 @@ package final class AccessPolicy: Sendable {
         self.names = names
     }
 
-    /// Whether this gateway reads `Authorization`; otherwise the field may be for a proxied one.
+    /// Whether this API server reads `Authorization`; otherwise the field may be for a proxied one.
     var takesTokens: Bool { !tokens.isEmpty }
 
     /// Answers the question of a browser whether a page may send a request; `nil` if it asks for

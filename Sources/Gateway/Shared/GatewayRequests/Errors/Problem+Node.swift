@@ -92,7 +92,7 @@ extension Problem {
         retry: .afterOneSecond
     )
 
-    /// The request needs a member of the cluster, and the gateway's source is an observer.
+    /// The request needs a member of the cluster, and the API server's source is an observer.
     package static let onlyObserving = Problem(
         .conflict,
         "only-observing",

@@ -18,7 +18,8 @@ package struct PayloadFields {
     /// Reads the value of a member; false if it gives no payload.
     package init() {}
 
-    package mutating func read(_ field: JSONString, from reader: inout BodyReader) throws(Problem)
+    package mutating func read(_ field: JSONString, from reader: inout JSONBodyReader)
+        throws(Problem)
         -> Bool
     {
         switch field {

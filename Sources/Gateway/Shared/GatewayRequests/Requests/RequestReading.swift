@@ -60,7 +60,7 @@ extension Request {
     package func requireNoMembers(of what: String) throws(Problem) {
         guard !body.isEmpty else { return }
         try requireJSON()
-        var reader = try BodyReader(body)
+        var reader = try JSONBodyReader(body)
         guard let name = try reader.nextName() else { return }
         throw .invalidRequest(
             field: name,

@@ -252,7 +252,7 @@ package struct JobRows: JobTable {
             if row.record.isConfirmed {
                 try delete(row)
             } else if row.review != row.record.removal {
-                // A keeper that is away would run the job again.
+                // A replica that is away would run the job again.
                 try write(JobRow(row.record, nil, review: row.record.removal), over: row)
             }
         }

@@ -3,7 +3,7 @@
 package import Determinism
 import Synchronization
 
-/// Lends the jobs of a journal to transactions, for the gateway's `JobDriver`.
+/// Lends the jobs of a journal to transactions, for the API server's `JobDriver`.
 ///
 /// Make one for a journal, and begin a change only after the last one has completed.
 package final class JobStore: Sendable {

@@ -65,7 +65,7 @@ package struct OrderAttempt: Sendable {
     ///
     /// `key` and its `signingRequest` are those of the stored order, if the host has one.
     package mutating func start(
-        at directory: AuthorityDirectory,
+        at directory: ACMEDirectory,
         key: String,
         signingRequest: [UInt8],
         profile: String?,
@@ -97,7 +97,7 @@ package struct OrderAttempt: Sendable {
     ///
     /// `thumbprint` is that of the account which has signed the request.
     package mutating func receive(
-        _ result: Result<AuthorityResponse, OrderFailure>,
+        _ result: Result<ACMEResponse, OrderFailure>,
         thumbprint: String,
         in table: inout CertificateTable
     ) -> Order.Step? {

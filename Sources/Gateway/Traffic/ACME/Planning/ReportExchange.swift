@@ -7,7 +7,7 @@ package struct HostEntry: Codable, Equatable, Sendable {
     fileprivate var version: Int = 0
     /// False once the gateway no longer needs a certificate for the host.
     package var isWanted: Bool = true
-    /// `nil` without a certificate of the present authority.
+    /// `nil` without a certificate of the present CA.
     package var certificate: CertificateSummary?
     /// When the gateway wants that certificate replaced; 0.5.0 does not say.
     package var renewal: Int64?

@@ -208,7 +208,7 @@ extension CertificateTable {
 
     /// `asked` is the fingerprint of the certificate that the advice is about.
     package mutating func finishAdvice(
-        _ advice: Result<AuthorityResponse?, OrderFailure>,
+        _ advice: Result<ACMEResponse?, OrderFailure>,
         on asked: String?,
         for host: String
     ) {

@@ -33,11 +33,11 @@ package struct AccountSetup: Sendable {
     /// Whether a response to an order's request may mean that the account is gone.
     ///
     /// Almost any error may: Boulder answers 400 or 403, and step-ca 401 or 500.
-    package static func isSuspicious(_ response: AuthorityResponse) -> Bool {
+    package static func isSuspicious(_ response: ACMEResponse) -> Bool {
         response.refusal.map { $0.cause != .rateLimited && $0.cause != .hostRefused } ?? false
     }
 
-    package mutating func receive(_ response: AuthorityResponse) {
+    package mutating func receive(_ response: ACMEResponse) {
         switch step {
         case .lookUp(let key):
             step = end(with: response, for: key, isNew: false) ?? afterLookUp(of: key, response)
@@ -52,11 +52,11 @@ package struct AccountSetup: Sendable {
     }
 
     /// `nil` if the CA has refused.
-    private func end(with response: AuthorityResponse, for key: String, isNew: Bool) -> Step? {
+    private func end(with response: ACMEResponse, for key: String, isNew: Bool) -> Step? {
         if let failure = response.refusal { return failure.isPassing ? .failed(failure) : nil }
         guard response.document["status"].text ?? "valid" == "valid" else { return nil }
         guard let url = response.location else {
-            return .failed(OrderFailure(.malformed, "the authority does not name the account"))
+            return .failed(OrderFailure(.malformed, "the CA does not name the account"))
         }
         var found = account
         if key != account.key {
@@ -68,7 +68,7 @@ package struct AccountSetup: Sendable {
         return .ready(found)
     }
 
-    private func afterLookUp(of key: String, _ response: AuthorityResponse) -> Step {
+    private func afterLookUp(of key: String, _ response: ACMEResponse) -> Step {
         // Some CAs ask for the binding before they look for the key.
         let isUnused = key != account.key || account.url == nil
         return isUnused || response.refusal?.remedy == .binding
@@ -81,7 +81,7 @@ package struct AccountSetup: Sendable {
         return .lookUp(key: spare)
     }
 
-    private static func failure(of response: AuthorityResponse) -> OrderFailure {
+    private static func failure(of response: ACMEResponse) -> OrderFailure {
         let status = response.document["status"].text ?? "not valid"
         let words = response.refusal?.words ?? "the account is \(status)"
         return OrderFailure(.account, words, remedy: response.refusal?.remedy)

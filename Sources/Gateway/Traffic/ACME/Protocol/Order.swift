@@ -8,7 +8,7 @@ import JSONText
 package struct Order: Sendable {
     package enum Step: Equatable, Sendable {
         /// Wait for these seconds, send the request, and call `receive`.
-        case send(AuthorityRequest, after: Int64 = 0)
+        case send(ACMERequest, after: Int64 = 0)
         /// Have all gateways answer the challenge with this token, and call `proceed`.
         case publish(token: String)
         /// Store `url` and the key, since a certificate may be issued now, and call `proceed`.
@@ -33,7 +33,7 @@ package struct Order: Sendable {
         case authorizing(url: String, isAnswered: Bool)
         /// Can go to answering, and to authorizing if the CA validates already.
         case publishing(authorization: String, challenge: String?)
-        /// Tells the authority that the challenge is ready. Can go to authorizing.
+        /// Tells the CA that the challenge is ready. Can go to authorizing.
         case answering(authorization: String)
         /// Reads the order. Can go to committing, downloading.
         case watching
@@ -59,7 +59,7 @@ package struct Order: Sendable {
     private let profile: String?
     private var replaces: String?
     private var state: State = .creating
-    private var last: AuthorityRequest
+    private var last: ACMERequest
     private var retries: Int = 0
     private var polls: Int64 = 0
     private var waited: Int64 = 0
@@ -81,7 +81,7 @@ package struct Order: Sendable {
     /// - `resuming`: the URL of an order that was committed with the same key.
     package init(
         for host: String,
-        at directory: AuthorityDirectory,
+        at directory: ACMEDirectory,
         signingRequest: [UInt8],
         replaces: String? = nil,
         profile: String? = nil,
@@ -92,7 +92,7 @@ package struct Order: Sendable {
         self.profile = profile
         self.replaces = directory.renewalInfo == nil ? nil : replaces
         newOrder = directory.newOrder
-        last = AuthorityRequest(newOrder)
+        last = ACMERequest(newOrder)
         self.url = url
         isResumed = url != nil
         isCommitted = isResumed
@@ -102,19 +102,19 @@ package struct Order: Sendable {
     package mutating func proceed() -> Step {
         switch state {
         case .publishing(let url, challenge: nil):
-            return send(AuthorityRequest(url), in: .authorizing(url: url, isAnswered: true))
+            return send(ACMERequest(url), in: .authorizing(url: url, isAnswered: true))
         case .publishing(let authorization, let challenge?):
-            let ready = AuthorityRequest(challenge, payload: Array("{}".utf8))
+            let ready = ACMERequest(challenge, payload: Array("{}".utf8))
             return send(ready, in: .answering(authorization: authorization))
         case .committing(let url):
             isCommitted = true
             let payload = RequestSigner.object {
                 $0.member("csr", Base64.encodeForURL(signingRequest))
             }
-            return send(AuthorityRequest(url, payload: payload), in: .finalizing)
+            return send(ACMERequest(url, payload: payload), in: .finalizing)
         default:
             return isResumed
-                ? watch() : send(AuthorityRequest(newOrder, payload: creation), in: .creating)
+                ? watch() : send(ACMERequest(newOrder, payload: creation), in: .creating)
         }
     }
 
@@ -133,7 +133,7 @@ package struct Order: Sendable {
     }
 
     /// Takes the response to the last request, or the reason why there is none.
-    package mutating func receive(_ result: Result<AuthorityResponse, OrderFailure>) -> Step {
+    package mutating func receive(_ result: Result<ACMEResponse, OrderFailure>) -> Step {
         switch result {
         case .success(let response) where response.isSuccess: return read(response)
         case .success(let response): return recover(fromRefusal: response)
@@ -144,7 +144,7 @@ package struct Order: Sendable {
         }
     }
 
-    private mutating func read(_ response: AuthorityResponse) -> Step {
+    private mutating func read(_ response: ACMEResponse) -> Step {
         switch state {
         case .creating:
             guard let location = response.location else { return malformed("order") }
@@ -160,12 +160,12 @@ package struct Order: Sendable {
         }
     }
 
-    private mutating func readOrder(_ response: AuthorityResponse) -> Step {
+    private mutating func readOrder(_ response: ACMEResponse) -> Step {
         let order = response.document
         switch order["status"].text {
         case "pending" where state == .creating:
             guard let url = order["authorizations"].elements.first?.text else { break }
-            return send(AuthorityRequest(url), in: .authorizing(url: url, isAnswered: false))
+            return send(ACMERequest(url), in: .authorizing(url: url, isAnswered: false))
         case "ready" where state != .finalizing:
             guard let url = order["finalize"].text else { break }
             state = .committing(url: url)
@@ -173,7 +173,7 @@ package struct Order: Sendable {
         case "valid" where order["certificate"].text != nil:
             isIssued = true
             outlook = .open
-            return send(AuthorityRequest(order["certificate"].text ?? ""), in: .downloading)
+            return send(ACMERequest(order["certificate"].text ?? ""), in: .downloading)
         case "pending", "ready", "processing", "valid":
             outlook = .stalled
             return poll(url ?? "", in: .watching, after: response)
@@ -186,7 +186,7 @@ package struct Order: Sendable {
     }
 
     private mutating func readAuthorization(
-        _ response: AuthorityResponse,
+        _ response: ACMEResponse,
         at url: String,
         isAnswered: Bool
     ) -> Step {
@@ -220,7 +220,7 @@ package struct Order: Sendable {
         }
     }
 
-    private mutating func recover(fromRefusal response: AuthorityResponse) -> Step {
+    private mutating func recover(fromRefusal response: ACMEResponse) -> Step {
         let failure = response.failure
         if failure.isPassing { return retry(after: failure) }
         if state == .creating {
@@ -253,28 +253,28 @@ package struct Order: Sendable {
         case .finalizing: return watch(after: pause)
         case .answering(let url):
             let next = State.authorizing(url: url, isAnswered: false)
-            return send(AuthorityRequest(url), in: next, after: pause)
+            return send(ACMERequest(url), in: next, after: pause)
         default: return send(last, in: state, after: pause)
         }
     }
 
     private mutating func watch(after pause: Int64 = 0) -> Step {
-        send(AuthorityRequest(url ?? ""), in: .watching, after: pause)
+        send(ACMERequest(url ?? ""), in: .watching, after: pause)
     }
 
     /// `Retry-After` is only a hint here, and some CAs hint at a day.
-    private mutating func poll(_ url: String, in next: State, after response: AuthorityResponse)
+    private mutating func poll(_ url: String, in next: State, after response: ACMEResponse)
         -> Step
     {
         polls += 1
         let pause = max(min(response.retryAfter ?? 0, Self.pauseLimit), min(1 + polls / 10, 10))
-        return send(AuthorityRequest(url), in: next, after: pause)
+        return send(ACMERequest(url), in: next, after: pause)
     }
 
-    private mutating func send(_ request: AuthorityRequest, in next: State, after pause: Int64 = 0)
+    private mutating func send(_ request: ACMERequest, in next: State, after pause: Int64 = 0)
         -> Step
     {
-        // A request without a pause counts too, so that no authority can lead an order in a circle.
+        // A request without a pause counts too, so that no CA can lead an order in a circle.
         guard max(1, pause) <= Self.waitLimit - waited else {
             return .failed(OrderFailure(.unavailable, "the order was not finished in ten minutes"))
         }
@@ -285,7 +285,7 @@ package struct Order: Sendable {
     }
 
     private func malformed(_ subject: String) -> Step {
-        .failed(OrderFailure(.malformed, "the authority's \(subject) cannot be read"))
+        .failed(OrderFailure(.malformed, "the CA's \(subject) cannot be read"))
     }
 }
 

@@ -6,15 +6,15 @@ import JSONText
 package struct OrderFailure: Error, Codable, Equatable, Sendable {
     /// The cause decides about the pause and the advice; 0.5.0 could not read a further one.
     package enum Cause: String, Codable, Sendable {
-        /// The authority has not got the answer to its challenge.
+        /// The CA has not got the answer to its challenge.
         case validation
         case rateLimited = "rate-limited"
-        /// The authority gives no certificate for this host.
+        /// The CA gives no certificate for this host.
         case hostRefused = "host-refused"
         case account
-        /// The authority is down, slow, or cannot be reached.
+        /// The CA is down, slow, or cannot be reached.
         case unavailable
-        /// The authority's response makes no sense, or it finds none in the request.
+        /// The CA's response makes no sense, or it finds none in the request.
         case malformed
         /// This gateway cannot use its disk, or make a key.
         case local
@@ -33,9 +33,9 @@ package struct OrderFailure: Error, Codable, Equatable, Sendable {
     package static let wordsLimit: Int = 600
 
     package let cause: Cause
-    /// The authority's own words if it has any, without control characters.
+    /// The CA's own words if it has any, without control characters.
     package let words: String
-    /// The seconds that the authority wants to be left alone.
+    /// The seconds that the CA wants to be left alone.
     package var retryAfter: Int64?
     /// The gateway that has made the order.
     package var gateway: String?
@@ -65,7 +65,7 @@ package struct OrderFailure: Error, Codable, Equatable, Sendable {
         let details = (parts.map { $0["detail"].text } + [link]).compactMap(\.self)
             .joined(separator: "; ")
         let fallback =
-            status.map { "the authority answers \($0)" } ?? "the authority does not say why"
+            status.map { "the CA answers \($0)" } ?? "the CA does not say why"
         self.init(
             Self.cause(ofType: type, status: status) ?? cause,
             (type.map { "\($0): " } ?? "") + (details.isEmpty ? fallback : details),

@@ -2,13 +2,13 @@
 
 import JSONText
 
-/// Writes the bodies of requests to an authority, which are signed as RFC 8555 §6.2 says.
+/// Writes the bodies of requests to a CA, which are signed as RFC 8555 §6.2 says.
 ///
 /// The caller has the keys, and computes the signatures and hashes.
 package struct RequestSigner: Sendable {
     package typealias Signature = @Sendable ([UInt8]) -> [UInt8]
 
-    /// What ties a new account to a customer of the authority (RFC 8555 §7.3.4).
+    /// What ties a new account to a customer of the CA (RFC 8555 §7.3.4).
     package struct Binding: Sendable {
         let id: String
         let hmacSHA256: Signature
@@ -35,7 +35,7 @@ package struct RequestSigner: Sendable {
     }
 
     /// Signs a request; without `account`, it carries the public key.
-    package func body(of request: AuthorityRequest, nonce: String, account: String?) -> [UInt8] {
+    package func body(of request: ACMERequest, nonce: String, account: String?) -> [UInt8] {
         let header = Self.object { json in
             json.member("alg", "ES256")
             if let account {
@@ -51,8 +51,7 @@ package struct RequestSigner: Sendable {
     }
 
     /// The request that makes an account, or finds the one of this key (RFC 8555 §7.3).
-    package func registration(at url: String, email: String, binding: Binding?) -> AuthorityRequest
-    {
+    package func registration(at url: String, email: String, binding: Binding?) -> ACMERequest {
         let payload = Self.object { json in
             json.member("termsOfServiceAgreed", true)
             json.member("contact", ["mailto:" + email])
@@ -65,17 +64,17 @@ package struct RequestSigner: Sendable {
             json.key("externalAccountBinding")
             json.raw(Self.signed(publicKey, header: header, by: binding.hmacSHA256)[...])
         }
-        return AuthorityRequest(url, payload: payload)
+        return ACMERequest(url, payload: payload)
     }
 
     /// The request that finds the account of this key, and makes none (RFC 8555 §7.3.1).
-    package static func lookUp(at url: String) -> AuthorityRequest {
-        AuthorityRequest(url, payload: object { $0.member("onlyReturnExisting", true) })
+    package static func lookUp(at url: String) -> ACMERequest {
+        ACMERequest(url, payload: object { $0.member("onlyReturnExisting", true) })
     }
 
     /// The request that gives an account another address.
-    package static func correction(of account: String, email: String) -> AuthorityRequest {
-        AuthorityRequest(account, payload: object { $0.member("contact", ["mailto:" + email]) })
+    package static func correction(of account: String, email: String) -> ACMERequest {
+        ACMERequest(account, payload: object { $0.member("contact", ["mailto:" + email]) })
     }
 
     private static func signed(_ payload: [UInt8], header: [UInt8], by sign: Signature) -> [UInt8] {
@@ -97,8 +96,8 @@ package struct RequestSigner: Sendable {
     }
 }
 
-/// A request to an authority, before it is signed.
-package struct AuthorityRequest: Equatable, Sendable {
+/// A request to a CA, before it is signed.
+package struct ACMERequest: Equatable, Sendable {
     package let url: String
     /// Empty for a request that only reads (RFC 8555 §6.3).
     package let payload: [UInt8]

@@ -8,7 +8,7 @@ package struct CertificateSummary: Codable, Equatable, Sendable {
     package let fingerprint: String
     package let from: Int64
     package let until: Int64
-    /// When a gateway got it from the authority.
+    /// When a gateway got it from the CA.
     package let obtained: Int64
 
     package init(fingerprint: String, from: Int64, until: Int64, obtained: Int64) {
@@ -30,11 +30,11 @@ package struct CertificateSummary: Codable, Equatable, Sendable {
     package func supersedes(_ other: CertificateSummary?) -> Bool {
         guard let other else { return true }
         guard fingerprint != other.fingerprint else { return false }
-        // Some authorities begin all certificates of a day at midnight.
+        // Some CAs begin all certificates of a day at midnight.
         return (from, obtained, fingerprint) > (other.from, other.obtained, other.fingerprint)
     }
 
-    /// When to renew: within the authority's window, or else after two thirds of the lifetime.
+    /// When to renew: within the CA's window, or else after two thirds of the lifetime.
     ///
     /// The fingerprint takes the place of chance, so that all gateways find the same time.
     package func renewal(within window: RenewalWindow?) -> Int64 {
@@ -68,7 +68,7 @@ package struct CertificateSummary: Codable, Equatable, Sendable {
 }
 
 /// Why no certificate can be ordered for a host.
-package enum HostObstacle: Sendable {
+package enum HostFailure: Sendable {
     case wildcard
     case address
     case privateName
@@ -99,7 +99,7 @@ package enum HostObstacle: Sendable {
         switch self {
         case .wildcard: "a wildcard needs the challenge DNS-01, which pingd does not answer"
         case .address: "pingd orders no certificate for an IP address"
-        case .privateName: "a public authority gives no certificate for a private name"
+        case .privateName: "a public CA gives no certificate for a private name"
         }
     }
 
@@ -109,7 +109,7 @@ package enum HostObstacle: Sendable {
         case .address: "Publish a name, or add a certificate's file to public-cert."
         case .privateName:
             "Add a certificate's file to public-cert, or set public-acme-directory and "
-                + "public-acme-ca to your own authority."
+                + "public-acme-ca to your own CA."
         }
     }
 }

@@ -75,8 +75,8 @@ package struct HeldCertificate: Equatable, Sendable {
     package var renewal: Int64 { min(summary.renewal(within: record.window), record.dueAt ?? .max) }
 
     /// Takes the response about the renewal window; `nil` if the CA gives no such advice.
-    package mutating func take(advice: Result<AuthorityResponse?, OrderFailure>, at now: Int64) {
-        let response: AuthorityResponse? = try? advice.get()
+    package mutating func take(advice: Result<ACMEResponse?, OrderFailure>, at now: Int64) {
+        let response: ACMEResponse? = try? advice.get()
         let failure: OrderFailure? =
             if case .failure(let failure) = advice { failure } else { response?.refusal }
         let former = min(max(0, record.adviceFailures ?? 0), Self.adviceRetries)

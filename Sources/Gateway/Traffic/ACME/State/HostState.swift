@@ -14,7 +14,7 @@ package struct StoredOrder: Codable, Equatable, Sendable {
 /// The file of one host; 0.5.0 has the first three members.
 package struct StoredHost: Codable, Equatable, Sendable {
     /// What is kept of a former CA for a return to it.
-    struct FormerAuthority: Codable, Equatable, Sendable {
+    struct FormerCA: Codable, Equatable, Sendable {
         var history = OrderHistory()
         var order: StoredOrder?
     }
@@ -25,7 +25,7 @@ package struct StoredHost: Codable, Equatable, Sendable {
     let certificate: CertificateRecord?
     let order: StoredOrder?
     let otherCertificates: [CertificateRecord]
-    let formerAuthorities: [String: FormerAuthority]
+    let formerAuthorities: [String: FormerCA]
 
     package var pausedUntil: Int64 { history.isWithinLimits ? history.nextOrder() : 0 }
 
@@ -45,7 +45,7 @@ extension StoredHost {
         otherCertificates =
             (try? file.decode([CertificateRecord].self, forKey: .otherCertificates)) ?? []
         formerAuthorities =
-            (try? file.decode([String: FormerAuthority].self, forKey: .formerAuthorities)) ?? [:]
+            (try? file.decode([String: FormerCA].self, forKey: .formerAuthorities)) ?? [:]
     }
 }
 
@@ -71,7 +71,7 @@ package struct HostState: Sendable {
     private(set) var authority: String
     package internal(set) var history = OrderHistory()
     package internal(set) var order: StoredOrder?
-    private var formerAuthorities: [String: StoredHost.FormerAuthority] = [:]
+    private var formerAuthorities: [String: StoredHost.FormerCA] = [:]
     /// The newest of each CA, and the one that is served.
     package private(set) var certificates: [HeldCertificate] = []
 

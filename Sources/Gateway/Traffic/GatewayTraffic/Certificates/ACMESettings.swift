@@ -8,7 +8,7 @@ import TextForms
 
 /// From whom a gateway gets its certificates (`--public-acme`).
 package struct ACMESettings: Sendable {
-    /// The credentials that some authorities give their customers (RFC 8555 §7.3.4).
+    /// The credentials that some CAs give their customers (RFC 8555 §7.3.4).
     package struct Binding: Equatable, Sendable {
         let id: String
         let key: [UInt8]
@@ -23,14 +23,14 @@ package struct ACMESettings: Sendable {
     package static let staging: String = "https://acme-staging-v02.api.letsencrypt.org/directory"
 
     let email: String
-    /// The URL of the authority's directory.
+    /// The URL of the CA's directory.
     let directory: String
-    /// Who vouches for the authority's server.
+    /// Who vouches for the CA's server.
     let trust: ServerTrust
     /// Who vouches for the certificates of sites.
     let roots: CertificateTrust
     let dataDirectory: String
-    /// Whether the authority gives certificates only for names of the internet.
+    /// Whether the CA gives certificates only for names of the internet.
     package var isPublic: Bool = true
     package var binding: Binding?
     package var profile: String?
@@ -45,8 +45,8 @@ package struct ACMESettings: Sendable {
         self.dataDirectory = dataDirectory
     }
 
-    package func obstacle(for host: String) -> HostObstacle? {
-        HostObstacle(of: host, atPublicAuthority: isPublic)
+    package func failureReason(for host: String) -> HostFailure? {
+        HostFailure(of: host, atPublicAuthority: isPublic)
     }
 
     /// The host of an `https` URL; `nil` for any other text.
@@ -79,6 +79,6 @@ extension PublicSettings {
     /// The hosts whose certificates are ordered, because no file has them.
     package var orderedHosts: Set<String> {
         guard let acme else { return [] }
-        return hosts.filter { !certificates.cover($0) && acme.obstacle(for: $0) == nil }
+        return hosts.filter { !certificates.cover($0) && acme.failureReason(for: $0) == nil }
     }
 }

@@ -31,7 +31,7 @@ package final class CertificateDriver: NodeFeature {
         let round: Round
         /// The gateways to call.
         let exchanges: [String]
-        let authority: AuthorityClient?
+        let authority: ACMEClient?
         let unsaved: Set<String>
         /// Seconds until the next round.
         let pause: Int64
@@ -62,7 +62,7 @@ package final class CertificateDriver: NodeFeature {
     private let alarm = Alarm()
     private let statistics = Mutex(Statistics())
     /// Changes only under the lock of `state`, together with the settings.
-    private let authority = Mutex<AuthorityClient?>(nil)
+    private let authority = Mutex<ACMEClient?>(nil)
     private let isRunning = Atomic<Bool>(false)
     private let isSaving = Atomic<Bool>(false)
 
@@ -98,7 +98,7 @@ package final class CertificateDriver: NodeFeature {
     package func adopt(_ given: PublicSettings) {
         let published = given.withJudgedFiles
         let client = published.acme.map {
-            AuthorityClient($0, state: state, version: version, logger: logger)
+            ACMEClient($0, state: state, version: version, logger: logger)
         }
         let added: [String] = state.change { certificates in
             let added = certificates.adopt(published)
@@ -216,7 +216,7 @@ package final class CertificateDriver: NodeFeature {
         }
     }
 
-    private func inquire(_ kind: Round.Inquiry, on host: String, at authority: AuthorityClient)
+    private func inquire(_ kind: Round.Inquiry, on host: String, at authority: ACMEClient)
         async
     {
         switch kind {

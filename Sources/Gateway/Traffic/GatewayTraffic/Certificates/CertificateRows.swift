@@ -30,10 +30,11 @@ extension PublicSettings {
         var row = CertificateBody(host, identity == nil ? .none : .file, identity, at: now)
         row.file = identity?.path
         if identity == nil {
-            let obstacle = acme?.obstacle(for: host)
-            row.error = obstacle?.reason
+            let failureReason = acme?.failureReason(for: host)
+            row.error = failureReason?.reason
             row.advice =
-                obstacle?.advice ?? "Set public-acme, or add a certificate's file to public-cert."
+                failureReason?.advice
+                ?? "Set public-acme, or add a certificate's file to public-cert."
         }
         return row
     }
@@ -54,7 +55,7 @@ extension CertificateFacts {
             plainHosts = settings.hosts.filter { !settings.requiresTLS($0) }.sorted()
             return
         }
-        impossible = settings.hosts.filter { acme.obstacle(for: $0) != nil }.sorted()
+        impossible = settings.hosts.filter { acme.failureReason(for: $0) != nil }.sorted()
             .filter { !settings.certificates.cover($0) }.map { settings.row(of: $0, at: 0) }
     }
 }
@@ -85,12 +86,12 @@ extension GatewayCertificates {
         if !facts.failing.isEmpty { facts.awaited = [] }
         facts.orderedExpiries = Set(served.values.map(\.identity.expiry))
         facts.storeFailure = storeFailure?.words
-        for (peer, obstacle) in peers.obstacles {
-            let isKnown = obstacle == .noKey || obstacle == .otherAuthority
+        for (peer, failureReason) in peers.failureReasons {
+            let isKnown = failureReason == .noKey || failureReason == .otherAuthority
             let hasHost = table.hosts.contains {
                 $1.isOrdered && table.reports.entry(for: $0, at: peer) != nil
             }
-            if !isKnown || hasHost { facts.unshared[peer] = obstacle }
+            if !isKnown || hasHost { facts.unshared[peer] = failureReason }
         }
         return facts
     }
@@ -139,7 +140,7 @@ extension GatewayCertificates {
             row.error = OrderFailure.printable(failure.words)
             row.failedBy = failure.gateway.map(OrderFailure.printable)
             row.advice = failure.advice
-            if failure.cause == .validation, peers.obstacles.values.contains(.otherSecret) {
+            if failure.cause == .validation, peers.failureReasons.values.contains(.otherSecret) {
                 row.advice =
                     "Give all gateways of the host the same public-acme-secret-file, and reload."
             }
@@ -163,9 +164,9 @@ extension GatewayCertificates {
         case (.order(by: name), .gateways(let names)?):
             ("no answer of \(names.inWords)", "See pingctl doctor.")
         case (.order(by: name), _), (.pause, _), (.rest, _):
-            ("the order waits within the authority's limits", "Wait; it begins by itself.")
+            ("the order waits within the CA's limits", "Wait; it begins by itself.")
         case (.awaitOrder(of: name), _):
-            ("the authority has not finished the order", "Wait; pingd keeps asking for it.")
+            ("the CA has not finished the order", "Wait; pingd keeps asking for it.")
         case (.order(let other), _), (.awaitOrder(let other), _), (.fetch(let other), _):
             (
                 "the order of \(other) takes long",
@@ -180,16 +181,16 @@ extension OrderFailure {
     var advice: String {
         switch (remedy, cause) {
         case (.address?, _): "Correct the email address in public-acme, and reload."
-        case (.binding?, _): "Put the authority's binding into public-acme-eab-file, and reload."
+        case (.binding?, _): "Put the CA's binding into public-acme-eab-file, and reload."
         case (.directory?, _): "Correct public-acme-directory, and reload."
         case (.profile?, _): "Correct or remove public-acme-profile, and reload."
         case (.clock?, _): "Set this machine's clock; the certificate is then taken."
         case (.person?, _):
-            "This does not end by itself: a person must do what the authority says. Then reload."
+            "This does not end by itself: a person must do what the CA says. Then reload."
         case (nil, .validation):
             "Check that all addresses of the host in DNS lead to port 80 of a gateway with "
                 + "public-acme. A reload then orders again, up to four times an hour."
-        case (nil, .rateLimited): "Wait; pingd orders again when the authority allows it."
+        case (nil, .rateLimited): "Wait; pingd orders again when the CA allows it."
         case (nil, .hostRefused):
             "Check the host's name and its CAA records, or use public-cert for it."
         case (nil, .account): "Check public-acme and public-acme-eab-file, and reload."

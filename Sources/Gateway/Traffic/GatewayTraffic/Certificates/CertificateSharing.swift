@@ -65,7 +65,12 @@ struct CertificateSharing: Sendable {
             }
             let now = own.table.now.steady
             if bytes != nil, reply == nil {
-                _ = own.peers.heard(from: peer, thumbprint: nil, obstacle: .otherSecret, at: now)
+                _ = own.peers.heard(
+                    from: peer,
+                    thumbprint: nil,
+                    failureReason: .otherSecret,
+                    at: now
+                )
             } else {
                 own.peers.failed(toReach: peer, at: now)
             }
@@ -111,14 +116,20 @@ struct CertificateSharing: Sendable {
         -> Bool
     {
         let isOther = message.authority != own.table.authority
-        let obstacle: GatewayPeers.Obstacle? =
+        let failureReason: GatewayPeers.Failure? =
             !own.isEncrypted ? .noKey : isOther ? .otherAuthority : nil
         guard peer != own.table.name, own.table.reports.receive(message.report, from: peer) else {
             return false
         }
         let thumbprint = message.thumbprint.flatMap { Challenge.isToken($0) ? $0 : nil }
         let now = own.table.now.steady
-        guard own.peers.heard(from: peer, thumbprint: thumbprint, obstacle: obstacle, at: now)
+        guard
+            own.peers.heard(
+                from: peer,
+                thumbprint: thumbprint,
+                failureReason: failureReason,
+                at: now
+            )
         else {
             own.table.reports.forget(peer)
             return false

@@ -15,7 +15,7 @@ import TextForms
 /// One thread of its own reads and writes, in the order of the calls. So a write never overtakes
 /// the read of the same file, and a disk that hangs holds up no other thread.
 final class CertificateStore: Sendable {
-    private static let fileLimit: Int = 8 * AuthorityResponse.bodyLimit
+    private static let fileLimit: Int = 8 * ACMEResponse.bodyLimit
     /// Of the 255 bytes of a file's name, this leaves enough for the ending of a draft.
     private static let nameLimit: Int = 230
     /// How long the start and a reload wait for one file.

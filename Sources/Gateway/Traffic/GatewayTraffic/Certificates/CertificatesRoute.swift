@@ -67,7 +67,8 @@ struct CertificatesRoute: Sendable {
         guard let acme = given.acme else {
             return .notOrdered(host, "this node has no public-acme")
         }
-        let reason = acme.obstacle(for: host)?.reason ?? "a file of public-cert has its certificate"
+        let reason =
+            acme.failureReason(for: host)?.reason ?? "a file of public-cert has its certificate"
         return .notOrdered(host, reason)
     }
 }
@@ -103,7 +104,7 @@ extension HostState {
         }
         if history.refusedUntil > now {
             let time = CertificateBody.text(history.refusedUntil)
-            limits.append("The authority has asked to wait until \(time), and may refuse.")
+            limits.append("The CA has asked to wait until \(time), and may refuse.")
         }
         return limits
     }

@@ -6,7 +6,7 @@ import Findings
 ///
 /// All times are seconds of the steady clock.
 struct GatewayPeers: Sendable {
-    typealias Obstacle = CertificateFacts.SharingObstacle
+    typealias Failure = CertificateFacts.SharingFailure
 
     private struct Peer: Sendable {
         /// `nil` for a gateway that has called before its tag was known.
@@ -14,7 +14,7 @@ struct GatewayPeers: Sendable {
         /// Since when an answer is missing; `nil` after one.
         var awaitedSince: Int64?
         let firstSeen: Int64
-        var obstacle: Obstacle?
+        var failureReason: Failure?
         var lastExchange: Int64 = 0
         var isCalled: Bool = false
         /// Stands for its account in the answers to challenges.
@@ -55,18 +55,23 @@ struct GatewayPeers: Sendable {
             }
         }
         for (name, peer) in peers where now - (peer.awaitedSince ?? now) >= Self.answerTime {
-            peers[name]?.obstacle = .silent
+            peers[name]?.failureReason = .silent
         }
         return Array(gone.keys)
     }
 
     /// Notes a message of a gateway; returns `false` if there are too many.
-    mutating func heard(from name: String, thumbprint: String?, obstacle: Obstacle?, at now: Int64)
+    mutating func heard(
+        from name: String,
+        thumbprint: String?,
+        failureReason: Failure?,
+        at now: Int64
+    )
         -> Bool
     {
         guard peers[name] != nil || peers.count < Self.limit else { return false }
         peers[name, default: Peer(firstSeen: now)].awaitedSince = nil
-        peers[name]?.obstacle = obstacle
+        peers[name]?.failureReason = failureReason
         peers[name]?.thumbprint = thumbprint
         return true
     }
@@ -81,7 +86,9 @@ struct GatewayPeers: Sendable {
         let due = peers.filter { name, peer in
             let pause = now - peer.lastExchange
             guard !peer.isCalled else { return false }
-            if peer.obstacle == .silent || peer.obstacle == .otherSecret { return pause >= 10 }
+            if peer.failureReason == .silent || peer.failureReason == .otherSecret {
+                return pause >= 10
+            }
             if peer.awaitedSince != nil { return pause >= 1 }
             return pause >= Self.exchangeInterval || hasNews(name)
         }
@@ -94,7 +101,7 @@ struct GatewayPeers: Sendable {
 
     mutating func endExchange(with name: String) { peers[name]?.isCalled = false }
 
-    /// Asks all gateways again, after a change of the secret or the authority.
+    /// Asks all gateways again, after a change of the secret or the CA.
     ///
     /// It forgets the absent ones, because a new secret may be meant to lock one out.
     mutating func reset(at now: Int64) {
@@ -104,22 +111,22 @@ struct GatewayPeers: Sendable {
 
     /// The accounts of the gateways that cannot tell their challenges, by name.
     var absentThumbprints: [String: String] {
-        let silent = peers.filter { $1.obstacle == .silent }.compactMapValues(\.thumbprint)
+        let silent = peers.filter { $1.failureReason == .silent }.compactMapValues(\.thumbprint)
         return absent.mapValues(\.thumbprint).merging(silent) { $1 }
     }
 
     var isEmpty: Bool { peers.isEmpty }
-    var obstacles: [String: Obstacle] { peers.compactMapValues(\.obstacle) }
-    var sharing: [String] { peers.filter { $1.obstacle == nil }.map(\.key) }
+    var failureReasons: [String: Failure] { peers.compactMapValues(\.failureReason) }
+    var sharing: [String] { peers.filter { $1.failureReason == nil }.map(\.key) }
 
     /// The gateways that can answer this one's challenges.
     var reachable: [String] {
-        peers.filter { $1.obstacle != .silent && $1.obstacle != .otherSecret }.map(\.key)
+        peers.filter { $1.failureReason != .silent && $1.failureReason != .otherSecret }.map(\.key)
     }
 
     /// The gateways whose answer is still awaited.
     var awaited: [String] {
-        peers.filter { $1.awaitedSince != nil && $1.obstacle != .silent }.map(\.key).sorted()
+        peers.filter { $1.awaitedSince != nil && $1.failureReason != .silent }.map(\.key).sorted()
     }
 
     func isSettled(at now: Int64) -> Bool { now - changed >= Self.settlingTime }

@@ -9,7 +9,7 @@ import TLS
 /// Carries out one `OrderAttempt`, from the claim among the gateways to the certificate.
 struct OrderRun: Sendable {
     var attempt: OrderAttempt
-    let authority: AuthorityClient
+    let authority: ACMEClient
     let sharing: CertificateSharing
     let test: ChallengeTest
 
@@ -27,7 +27,7 @@ struct OrderRun: Sendable {
         do throws(OrderFailure) {
             let directory = try await authority.directory()
             if let profile = authority.settings.profile, !directory.profiles.contains(profile) {
-                let words = "the authority offers no profile \(profile)"
+                let words = "the CA offers no profile \(profile)"
                 throw OrderFailure(.malformed, words, remedy: .profile)
             }
             await begin(testFailure: test.failure(at: host))
@@ -47,7 +47,7 @@ struct OrderRun: Sendable {
         state.change { attempt.begin(testFailure: testFailure, in: &$0.table) }
         guard let testFailure else { return }
         sharing.logger.warning(
-            "a challenge cannot be fetched from here; the authority may still get it",
+            "a challenge cannot be fetched from here; the CA may still get it",
             metadata: ["host": "\(host)", "reason": "\(testFailure)"]
         )
     }
@@ -62,8 +62,7 @@ struct OrderRun: Sendable {
     }
 
     /// Returns `false` if the attempt is over without a result.
-    private mutating func order(at directory: AuthorityDirectory) async throws(OrderFailure) -> Bool
-    {
+    private mutating func order(at directory: ACMEDirectory) async throws(OrderFailure) -> Bool {
         let stored = state.read { $0.table.hosts[host]?.order?.key }
         guard let key = stored.flatMap(SigningKey.init) ?? SigningKey() else {
             throw OrderFailure(.local, "OpenSSL makes no key")
@@ -134,7 +133,7 @@ struct OrderRun: Sendable {
     }
 }
 
-/// Fetches a challenge as the authority will, to tell the operator what is wrong.
+/// Fetches a challenge as the CA will, to tell the operator what is wrong.
 struct ChallengeTest: Sendable {
     static let tokenPrefix: String = "pingd-test-"
 

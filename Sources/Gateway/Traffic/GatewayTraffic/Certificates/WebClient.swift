@@ -95,7 +95,7 @@ private final class ReplyCollector: Sendable {
                 reply.fields = fields
             case .body(let bytes):
                 reply.body += bytes
-                if reply.body.count > AuthorityResponse.bodyLimit {
+                if reply.body.count > ACMEResponse.bodyLimit {
                     return .failure(OrderFailure(.malformed, "\(server): its response is too long"))
                 }
             case .end: return .success(reply)

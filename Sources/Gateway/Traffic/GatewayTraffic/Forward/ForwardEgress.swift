@@ -106,7 +106,7 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
     }
 
     func receive(_ notice: Application.Notice) {
-        if notice == .drainBegan { pump?.sayFarewell() } else { cancel() }
+        if notice == .drainBegan { pump?.sendGoaway() } else { cancel() }
     }
 
     func abort(_ code: String) { cancel() }

@@ -118,17 +118,17 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
     private func callMember(_ attempt: ServiceRoute.Attempt, _ listener: @escaping CallListener)
         -> CallHandle
     {
-        var order = CallOrder(
+        var outgoing = OutgoingCall(
             attempt.member,
             PeerMethod.connect.rawValue,
             body: ServiceCall.body(for: attempt.service, attempt.instance.id, []),
             isStreamed: true,
             timeout: nil
         )
-        order.failsFast = true
-        order.needsRoute = true
-        order.share = attempt.service.text
-        return forwarder.access.node.call(order, listener)
+        outgoing.failsFast = true
+        outgoing.needsRoute = true
+        outgoing.share = attempt.service.text
+        return forwarder.access.node.call(outgoing, listener)
     }
 
     /// Makes the other end on this loop, so that the two pumps can splice their sockets.
@@ -163,7 +163,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
                 isTCP: true
             )
         else { return false }
-        record.noteRepeat(after: problem, forwarder.monitor)
+        record.noteRetry(after: problem, forwarder.monitor)
         endAttempt(hasFailed: true)
         call(next)
         return true

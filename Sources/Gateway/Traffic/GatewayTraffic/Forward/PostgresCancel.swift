@@ -78,7 +78,7 @@ struct PostgresCancel: Sendable {
     }
 
     private func send(to instance: InstanceKey, through access: NodeAccess) async {
-        let order = CallOrder(
+        let outgoing = OutgoingCall(
             instance.member,
             PeerMethod.connect.rawValue,
             body: ServiceCall.body(for: original.service, instance.id, []),
@@ -86,7 +86,7 @@ struct PostgresCancel: Sendable {
             timeout: Self.timeout
         )
         let (events, sink) = AsyncStream.makeStream(of: CallEvent.self)
-        let call: CallHandle = access.node.call(order) { sink.yield($0) }
+        let call: CallHandle = access.node.call(outgoing) { sink.yield($0) }
         defer { call.perform(.cancel(.cancelled)) }
         for await event in events {
             switch event {

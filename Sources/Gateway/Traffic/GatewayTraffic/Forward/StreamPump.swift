@@ -35,7 +35,7 @@ final class StreamPump {
     /// `nil` before `start`, and after the end.
     private var call: (handle: CallHandle, whenEnded: (End) -> Void)?
     private var hasFailed: Bool = false
-    private var farewell = HTTP2Farewell()
+    private var goaway = HTTP2Goaway()
     /// The pump at the other end of the call, if that is on this loop.
     private weak var peer: StreamPump?
     /// Whether the last read was large enough for a splice to pay.
@@ -87,8 +87,8 @@ final class StreamPump {
     }
 
     /// Asks the client at the other end of the call to connect again, if its protocol allows that.
-    func sayFarewell() {
-        farewell.isWanted = true
+    func sendGoaway() {
+        goaway.isWanted = true
         if call != nil, !hasReadEnd { send([]) }
     }
 
@@ -111,7 +111,7 @@ final class StreamPump {
         case .body(let piece, let isLast):
             if unwritten.isEmpty { loop.atEndOfTurn { self.write() } }
             hasLastPiece = isLast
-            farewell.read(fromClient: piece)
+            goaway.read(fromClient: piece)
             if let size = unwritten.last?.count, size + piece.count < Self.smallPiece {
                 unwritten[unwritten.count - 1] += piece
             } else if !piece.isEmpty {
@@ -155,7 +155,7 @@ final class StreamPump {
     }
 
     /// Whether nothing here needs to see the bytes any more.
-    private var takesSplices: Bool { call != nil && !hasFailed && farewell.isOver }
+    private var takesSplices: Bool { call != nil && !hasFailed && goaway.isOver }
 
     /// Returns whether there were bytes; those that `peer` has no room for go over the call.
     private func splice(to peer: StreamPump) throws(Errno) -> Bool {
@@ -176,8 +176,8 @@ final class StreamPump {
     private func readLater() { loop.schedule(at: loop.now) { [weak self] in self?.read() } }
 
     private func send(_ piece: [UInt8]) {
-        if let index = farewell.place(inServers: piece) {
-            for part in [piece[..<index], HTTP2Farewell.frame[...], piece[index...]] {
+        if let index = goaway.place(inServers: piece) {
+            for part in [piece[..<index], HTTP2Goaway.frame[...], piece[index...]] {
                 send(Array(part))
             }
         } else if !piece.isEmpty {

@@ -28,7 +28,7 @@ struct Registration: Sendable {
     init(_ body: [UInt8], of name: InstanceName, defaults: [InstanceOption: String]) throws(Problem)
     {
         guard body.count <= Self.limitBytes else { throw .payloadTooLarge(limit: Self.limitBytes) }
-        var reader = try BodyReader(body)
+        var reader = try JSONBodyReader(body)
         var address: String? = nil
         var tags: [String] = []
         var options: [InstanceOption: String] = defaults

@@ -29,7 +29,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         /// Can go to over.
         case begun
         /// The connection carries another protocol, which may be WebSocket; can go to over.
-        case upgraded(WebSocketFarewell?)
+        case upgraded(WebSocketClose?)
         case over
     }
 
@@ -37,7 +37,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     private static let idleUpgrade: Duration = .seconds(3_600)
 
     private let proxy: RequestProxy
-    private let order: RequestProxy.Order
+    private let accepted: RequestProxy.Accepted
     private var record: RequestRecord
     private var client: (any StreamedClient)?
     private var address: LoopAddress?
@@ -51,15 +51,19 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
 
     /// `wanted` are the bytes that the client may send unasked.
     init(
-        _ order: consuming RequestProxy.Order,
+        _ accepted: consuming RequestProxy.Accepted,
         _ record: consuming RequestRecord,
         wanted: Int = 0,
         of proxy: RequestProxy
     ) {
         self.proxy = proxy
         self.record = record
-        body = RequestBody(of: order.head, wanted: wanted, limit: order.front.policy?.maxBody)
-        self.order = order
+        body = RequestBody(
+            of: accepted.head,
+            wanted: wanted,
+            limit: accepted.frontend.policy?.maxBody
+        )
+        self.accepted = accepted
     }
 
     // MARK: Attempts
@@ -79,7 +83,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     /// Takes the request's permit, and chooses its first instance.
     private func firstMember(_ address: LoopAddress) throws(Problem) -> String {
         guard !proxy.access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
-        switch order.destination {
+        switch accepted.destination {
         case .member(let name):
             permit = proxy.streams.share(of: .clients(of: name)).admit()
             guard permit != nil else { throw .tooManyStreams(to: name) }
@@ -88,7 +92,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
             let resolved: ServiceRoute.Resolved =
                 try route.resolve(
                     in: proxy.access.roster,
-                    needsAllMembers: order.key?.needsAllMembers == true
+                    needsAllMembers: accepted.key?.needsAllMembers == true
                 )
             permit = route.streams.admit()
             guard permit != nil else { throw .tooManyStreams(to: route.name.text) }
@@ -97,11 +101,11 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
                 let first = proxy.traffic.begin(
                     on: route,
                     among: all,
-                    key: order.key,
+                    key: accepted.key,
                     watcher: address
                 )
             else { throw .noHealthyInstance(resolved.service) }
-            failover = Failover(first, of: proxy.traffic, for: order)
+            failover = Failover(first, of: proxy.traffic, for: accepted)
             return first.member
         }
     }
@@ -123,7 +127,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         record.attempts += 1
         record.instance = failover?.attempt?.instance ?? InstanceKey(member)
         let transport: any RequestTransport = try proxy.transport(
-            of: order.head,
+            of: accepted.head,
             to: member,
             failover?.attempt,
             on: loop,
@@ -143,9 +147,9 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     /// Ends a failed attempt; returns the next member, or else answers with the error.
     private func conclude(_ failure: TransportFailure, at member: String) -> String? {
         attempt.take()?.transport.cancel()
-        let problem = failure.problem(at: member, isIdempotent: order.head.method.isIdempotent)
+        let problem = failure.problem(at: member, isIdempotent: accepted.head.method.isIdempotent)
         if let address, let next = failover?.move(after: failure.kind, problem, watcher: address) {
-            record.noteRepeat(after: problem, proxy.monitor)
+            record.noteRetry(after: problem, proxy.monitor)
             return next
         }
         record.noteLastAttempt(problem, failure.kind)
@@ -169,13 +173,13 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         }
         let problem = Problem.proxyTimeout(
             attempt.member,
-            isIdempotent: order.head.method.isIdempotent
+            isIdempotent: accepted.head.method.isIdempotent
         )
         guard let address, let next = failover?.move(after: failure, problem, watcher: address)
         else {
             return attempt.transport.withdraw(evenIfSent: isCertain)
         }
-        record.noteRepeat(after: problem, proxy.monitor)
+        record.noteRetry(after: problem, proxy.monitor)
         self.attempt.take()?.transport.cancel()
         self.attempt(at: next)
     }
@@ -193,7 +197,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
             requestContent()
         case (.end(let trailers), _): endBody(with: trailers)
         case (.taken(let count), _): consume(download.taken(count))
-        case (.overdue, .upgraded(let farewell)): endUpgrade(with: farewell)
+        case (.overdue, .upgraded(let closeFrame)): endUpgrade(with: closeFrame)
         case (.overdue, _):
             record.isClientsFault = body.isAwaited
             fail(.overdue)
@@ -204,25 +208,25 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         }
     }
 
-    var outlivesClient: Bool { order.front.policy != nil }
+    var outlivesClient: Bool { accepted.frontend.policy != nil }
 
     /// Ends the attempt, but for a visitor only when the application has what was sent.
     private func leave(_ departure: ClientEnd?) {
         proxy.counts.failed.increment()
         record.leave(departure)
-        let isWithdrawn: Bool = departure == .cancelled && order.head.length == .none
+        let isWithdrawn: Bool = departure == .cancelled && accepted.head.length == .none
         guard case .awaited = reply, outlivesClient, departure?.sparesRequest == true, !isWithdrawn
         else { return finish() }
         client?.loop.wait(
             until: { self.attempt?.transport.hasDelivered != false },
-            atMost: TransportLimits.lingerTime(of: order.head.method),
+            atMost: TransportLimits.lingerTime(of: accepted.head.method),
             then: finish
         )
     }
 
     private func endBody(with sent: HeaderFields) {
         guard body.end() else { return }
-        let trailers: HeaderFields = RequestFilter.trailers(sent, after: order.clientFields)
+        let trailers: HeaderFields = RequestFilter.trailers(sent, after: accepted.clientFields)
         failover?.keep(trailers: trailers)
         if attempt?.takesBody == true { attempt?.transport.finish(trailers: trailers) }
     }
@@ -278,7 +282,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
             record.bytesOut += count
             download.passed(count)
             client?.perform(.passed(count))
-        case .end(let trailers): end(with: order.front.responseTrailers(trailers))
+        case .end(let trailers): end(with: accepted.frontend.responseTrailers(trailers))
         case .failed(let failure): fail(failure)
         }
     }
@@ -288,7 +292,11 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         let relay: String? = attempt.flatMap {
             $0.isLocal ? nil : proxy.access.node.routes.relay(to: $0.member)
         }
-        let response: Response = order.front.response(head, from: failover?.home, through: relay)
+        let response: Response = accepted.frontend.response(
+            head,
+            from: failover?.home,
+            through: relay
+        )
         let isStream: Bool = head.isStream
         if isStream { permit?.becomeEndless() }
         record.status = Int(head.status.code)
@@ -301,24 +309,24 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         guard attempt != nil else { return }
         guard head.status == .switchingProtocols else {
             reply = .begun
-            if order.front.policy?.buffers == true, !head.isStream {
+            if accepted.frontend.policy?.buffers == true, !head.isStream {
                 download = Download(watching: head)
             }
             return client?.perform(.begin(response(to: head), length: head.length)) ?? ()
         }
         // A member with 0.4.0 passes every 101 on.
-        guard UpgradeOffer(order.head.fields[.upgrade])?.isAccepted(by: head.fields) == true
+        guard UpgradeOffer(accepted.head.fields[.upgrade])?.isAccepted(by: head.fields) == true
         else { return fail(.unwantedUpgrade) }
-        reply = .upgraded(head.fields.upgradesToWebSocket ? WebSocketFarewell() : nil)
+        reply = .upgraded(head.fields.upgradesToWebSocket ? WebSocketClose() : nil)
         body.upgrade()
         client?.perform(.upgrade(response(to: head), idle: Self.idleUpgrade))
         requestContent()
     }
 
     private func write(_ content: ArraySlice<UInt8>) {
-        if case .upgraded(var farewell?) = reply {
-            _ = farewell.place(inServers: content)
-            reply = .upgraded(farewell)
+        if case .upgraded(var closeFrame?) = reply {
+            _ = closeFrame.place(inServers: content)
+            reply = .upgraded(closeFrame)
         }
         record.bytesOut += content.count
         client?.perform(.write(content))
@@ -367,11 +375,11 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     }
 
     /// Ends another protocol's connection that has been idle, or whose listener closes.
-    private func endUpgrade(with farewell: WebSocketFarewell?) {
-        var farewell: WebSocketFarewell? = farewell
-        farewell?.isWanted = true
-        if farewell?.place(inServers: []) != nil { write(WebSocketFarewell.frame[...]) }
-        client?.perform(farewell == nil ? .fail : .end(trailers: HeaderFields()))
+    private func endUpgrade(with closeFrame: WebSocketClose?) {
+        var closeFrame: WebSocketClose? = closeFrame
+        closeFrame?.isWanted = true
+        if closeFrame?.place(inServers: []) != nil { write(WebSocketClose.frame[...]) }
+        client?.perform(closeFrame == nil ? .fail : .end(trailers: HeaderFields()))
         finish()
     }
 
@@ -381,7 +389,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         proxy.counts.failed.increment()
         record.fail(with: problem)
         if case .awaited = reply {
-            let response: Response = order.front.response(for: problem)
+            let response: Response = accepted.frontend.response(for: problem)
             record.status = Int(response.status.code)
             client?.perform(.respond(response))
         } else {

@@ -87,7 +87,7 @@ package final class ProxyBackend: Sendable {
         return ProxyBackend(self, for: try thread.client(client))
     }
 
-    /// How long a client of this gateway waits for another member, whose `timeout` is unknown here.
+    /// How long a client of this node waits for another member, whose `timeout` is unknown here.
     package var responseTimeout: Duration { settings.timeout + RequestProxy.timeoutMargin }
 
     /// Has a loop of the node run the checks of applications, which spares them a thread.

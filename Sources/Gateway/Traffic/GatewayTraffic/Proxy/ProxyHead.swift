@@ -33,7 +33,7 @@ package struct ProxyHead: Sendable {
     /// - Parameters:
     ///   - request: the client's request.
     ///   - target: what it asks for.
-    ///   - hidesToken: whether to remove `Authorization`, which holds a token for this gateway.
+    ///   - hidesToken: whether to remove `Authorization`, which holds a token for this node.
     /// - Returns: the request with changed header fields; with `Upgrade` if its connection is to go
     ///   over to another protocol.
     /// - Throws: if the request must not be proxied.

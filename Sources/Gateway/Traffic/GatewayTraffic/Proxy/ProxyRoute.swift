@@ -27,7 +27,7 @@ package struct ProxyRoute: Sendable {
     let scope: Scope
     let proxy: RequestProxy
     let heads: ProxyHead
-    /// Whether `Authorization` is a token for this gateway, which the application must not see.
+    /// Whether `Authorization` is a token for this node, which the application must not see.
     let takesTokens: @Sendable () -> Bool
 
     package init(
@@ -82,7 +82,12 @@ package struct ProxyRoute: Sendable {
             throw .proxyNotAlive(name)
         }
         if let folder = Self.folder(wantedBy: request) { return .now(folder) }
-        return proxy.serve(request, client, front: front(request, below: 2), to: .member(name))
+        return proxy.serve(
+            request,
+            client,
+            frontend: frontend(request, below: 2),
+            to: .member(name)
+        )
     }
 
     private func toService(
@@ -92,14 +97,19 @@ package struct ProxyRoute: Sendable {
         try checkScope(request)
         let service = try service(of: request)
         if let folder = Self.folder(wantedBy: request) { return .now(folder) }
-        return proxy.serve(request, client, front: front(request, below: 3), to: service)
+        return proxy.serve(request, client, frontend: frontend(request, below: 3), to: service)
     }
 
     private func toHost(
         _ request: Request,
         _ client: StreamedExchange
     ) throws(Problem) -> StreamedReply {
-        proxy.serve(request, client, front: front(request, below: 0), to: try service(of: request))
+        proxy.serve(
+            request,
+            client,
+            frontend: frontend(request, below: 0),
+            to: try service(of: request)
+        )
     }
 
     private func service(of request: Request) throws(Problem) -> RequestProxy.Destination {
@@ -108,9 +118,9 @@ package struct ProxyRoute: Sendable {
         return .service(proxy.traffic.route(to: name))
     }
 
-    private func front(_ request: Request, below segments: Int) -> ProxyFront {
+    private func frontend(_ request: Request, below segments: Int) -> ProxyFrontend {
         let target = ApplicationTarget(request, below: segments)
-        return ProxyFront(heads: heads, target: target, hidesToken: takesTokens())
+        return ProxyFrontend(heads: heads, target: target, hidesToken: takesTokens())
     }
 
     private func checkScope(_ request: Request) throws(Problem) {
@@ -137,7 +147,7 @@ package struct ProxyRoute: Sendable {
 }
 
 /// Shows an application to clients of the API, who may know the members.
-struct ProxyFront: ClientFront {
+struct ProxyFrontend: Frontend {
     let heads: ProxyHead
     let target: ApplicationTarget
     let hidesToken: Bool

@@ -11,7 +11,7 @@ import Reactor
 import ServiceRouting
 
 /// How a listener shows an application to the client of one request.
-protocol ClientFront: Sendable {
+protocol Frontend: Sendable {
     /// The client's IP address as a trusted proxy has given it.
     var forwardedClient: String? { get }
     /// `nil` unless the client is a visitor of a public site.
@@ -28,7 +28,7 @@ protocol ClientFront: Sendable {
     func response(for problem: Problem) -> Response
 }
 
-extension ClientFront {
+extension Frontend {
     var forwardedClient: String? { nil }
     var policy: SitePolicy? { nil }
     func responseTrailers(_ trailers: HeaderFields) -> HeaderFields { trailers }
@@ -43,13 +43,13 @@ package final class RequestProxy: Sendable {
     }
 
     /// A request that is accepted, and has no instance yet.
-    struct Order {
+    struct Accepted {
         var head: RequestFrame
         /// The fields as the client has sent them, which its trailers must not repeat.
         let clientFields: HeaderFields
         let key: Affinity?
         let destination: Destination
-        let front: any ClientFront
+        let frontend: any Frontend
         /// Bytes of the body that this node has collected, and so can give to any instance.
         var heldBytes: Int = 0
     }
@@ -99,18 +99,18 @@ package final class RequestProxy: Sendable {
     func serve(
         _ request: Request,
         _ client: StreamedExchange,
-        front: any ClientFront,
+        frontend: any Frontend,
         to destination: Destination,
         for site: SiteKey? = nil
     ) -> StreamedReply {
         var record = RequestRecord(.request(request))
         record.site = site
-        record.forwardedClient = front.forwardedClient
+        record.forwardedClient = frontend.forwardedClient
         if case .service(let route) = destination { record.service = route.name }
         let hops = ForwardLimit(request, hops: hops(to: destination))
         if hops == .reached { return .now(ForwardLimit.response(to: request.method)) }
         do throws(Problem) {
-            var head: RequestFrame = try front.head(of: request)
+            var head: RequestFrame = try frontend.head(of: request)
             if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
             if head.fields.logsInConnection {
                 // No client can compute this value, because each process hashes with a random key.
@@ -119,28 +119,28 @@ package final class RequestProxy: Sendable {
                     "\(UInt(bitPattern: client.connection.hashValue))"
                 )
             }
-            let policy: SitePolicy? = front.policy
+            let policy: SitePolicy? = frontend.policy
             let collects: Bool = policy?.buffers == true && uploads.collects(head)
             if collects { head.expectsContinue = false }
-            let order = Order(
+            let accepted = Accepted(
                 head: head,
                 clientFields: request.fields,
-                key: front.key(of: request),
+                key: frontend.key(of: request),
                 destination: destination,
-                front: front
+                frontend: frontend
             )
             var listener: any StreamedListener =
                 if collects, let policy {
                     HeldUpload(after: request.fields, policy, within: uploads) { [record] in
-                        self.begin(order, record, after: $0)
+                        self.begin(accepted, record, after: $0)
                     }
                 } else {
-                    ProxiedRequest(order, record, of: self)
+                    ProxiedRequest(accepted, record, of: self)
                 }
             if policy?.compresses == true { listener = GzipResponse(to: request, of: listener) }
             return .attach(timeout: timeout(of: policy), listener)
         } catch {
-            return refuse(record, error, with: front.response(for: error))
+            return refuse(record, error, with: frontend.response(for: error))
         }
     }
 
@@ -151,10 +151,14 @@ package final class RequestProxy: Sendable {
         }
     }
 
-    private func begin(_ order: Order, _ record: RequestRecord, after upload: HeldUpload.Outcome)
+    private func begin(
+        _ accepted: Accepted,
+        _ record: RequestRecord,
+        after upload: HeldUpload.Outcome
+    )
         -> (any StreamedListener)?
     {
-        var order: Order = order
+        var accepted: Accepted = accepted
         var record: RequestRecord = record
         switch upload {
         case .abandoned(let bytes, let departure):
@@ -170,10 +174,10 @@ package final class RequestProxy: Sendable {
             return nil
         case .collected(let length, let wanted):
             // A body from the disk comes at the instance's pace, so a refusal follows within this.
-            order.heldBytes = max(wanted, KeptBody.limit)
+            accepted.heldBytes = max(wanted, KeptBody.limit)
             // Django takes a body in chunks for an empty one.
-            if let length { order.head.length = .known(length) }
-            return ProxiedRequest(order, record, wanted: wanted, of: self)
+            if let length { accepted.head.length = .known(length) }
+            return ProxiedRequest(accepted, record, wanted: wanted, of: self)
         }
     }
 

@@ -151,7 +151,7 @@ package final class PublicRoute: Sendable {
             route.key != nil || site.isRedirected, head.path.hasPrefix("/")
         else { return ChallengeFiles.isChallenge(head.path) }
         let visitor = head.client.flatMap {
-            PublicFront.address(of: $0, head.fields, trusting: rules.settings.proxies)
+            PublicFrontend.address(of: $0, head.fields, trusting: rules.settings.proxies)
         }
         return route.policy.allows(visitor)
             && route.policy.passwords.map { passwords.knows(head.fields, in: $0) } != false
@@ -167,14 +167,14 @@ package final class PublicRoute: Sendable {
         }
         let isChallenge: Bool = ChallengeFiles.isChallenge(path)
         if isChallenge, let reply = challenge(request, client, rules.settings) { return reply }
-        let front = PublicFront(request, trusting: rules.settings.proxies)
+        let frontend = PublicFrontend(request, trusting: rules.settings.proxies)
         guard let (host, site) = rules.sites.site(at: request.fields[.host] ?? "") else {
-            return answer(request, front, .bare(.notFound), error: "not-found", .standard)
+            return answer(request, frontend, .bare(.notFound), error: "not-found", .standard)
         }
         let found: SiteRoute? = site.route(to: path)
         let policy: SitePolicy = (found ?? site.whole).policy
         func reply(_ response: Response, error: String? = nil) -> StreamedReply {
-            answer(request, front, response, error: error, policy)
+            answer(request, frontend, response, error: error, policy)
         }
         guard let route = found else { return reply(.bare(.badRequest), error: "bad-request") }
         let upgrade: SecureRedirect? = isChallenge ? nil : redirect
@@ -185,13 +185,13 @@ package final class PublicRoute: Sendable {
             return reply(
                 target.response(
                     to: request,
-                    isSecure: front.isSecure,
+                    isSecure: frontend.isSecure,
                     upgrade: upgrade,
                     rules.settings
                 )
             )
         }
-        if let upgrade, !front.isSecure, site.requiresTLS ?? rules.settings.requiresTLS(host) {
+        if let upgrade, !frontend.isSecure, site.requiresTLS ?? rules.settings.requiresTLS(host) {
             return reply(upgrade.response(to: request, at: host))
         }
         if !isChallenge, rules.settings.isInMaintenance(host) {
@@ -199,38 +199,38 @@ package final class PublicRoute: Sendable {
         }
         if let refusal = request.refusalOfGRPC { return reply(refusal, error: "grpc") }
         guard !route.isPlain else {
-            return proxy.serve(request, client, front: front, to: .service(service), for: key)
+            return proxy.serve(request, client, frontend: frontend, to: .service(service), for: key)
         }
-        let own = SiteFront(front, of: request, at: host, route, rules.settings.pages)
-        return guarded(request, front, by: policy, rules.settings.proxies) { [proxy] in
-            proxy.serve(request, client, front: own, to: .service(service), for: key)
+        let own = SiteFrontend(frontend, of: request, at: host, route, rules.settings.pages)
+        return guarded(request, frontend, by: policy, rules.settings.proxies) { [proxy] in
+            proxy.serve(request, client, frontend: own, to: .service(service), for: key)
         }
     }
 
     /// Calls `serve` if the request has passed the policy's networks, password and size.
     private func guarded(
         _ request: Request,
-        _ front: PublicFront,
+        _ frontend: PublicFrontend,
         by policy: SitePolicy,
         _ proxies: TrustedProxies,
         serve: @escaping () -> StreamedReply
     ) -> StreamedReply {
         let visitor =
             policy.isGuarded
-            ? PublicFront.address(of: request.client, request.fields, trusting: proxies) : nil
+            ? PublicFrontend.address(of: request.client, request.fields, trusting: proxies) : nil
         guard policy.allows(visitor) else {
-            return answer(request, front, .bare(.forbidden), error: "forbidden", policy)
+            return answer(request, frontend, .bare(.forbidden), error: "forbidden", policy)
         }
         func proceed(_ verdict: PasswordGate.Verdict) -> StreamedReply {
             if let (response, error) = verdict.refusal {
-                return answer(request, front, response, error: error, policy)
+                return answer(request, frontend, response, error: error, policy)
             }
             guard case .bytes(let count) = request.length, count > policy.maxBody else {
                 return serve()
             }
             return answer(
                 request,
-                front,
+                frontend,
                 .bare(.contentTooLarge),
                 error: RequestRecord.bodyTooLarge,
                 policy
@@ -252,13 +252,13 @@ package final class PublicRoute: Sendable {
     /// Responds in place of an application, with a line in the access log.
     private func answer(
         _ request: Request,
-        _ front: PublicFront,
+        _ frontend: PublicFrontend,
         _ response: Response,
         error: String?,
         _ policy: SitePolicy
     ) -> StreamedReply {
         var record = RequestRecord(.request(request))
-        record.forwardedClient = front.forwardedClient
+        record.forwardedClient = frontend.forwardedClient
         record.status = Int(response.status.code)
         record.error = error
         monitor.note(record)

@@ -54,7 +54,7 @@ final class SiteRoute: Sendable {
     let service: ServiceRoute?
     let policy: SitePolicy
     let stickiness: Stickiness?
-    /// Whether a `PublicFront` alone serves its requests.
+    /// Whether a `PublicFrontend` alone serves its requests.
     let isPlain: Bool
 
     fileprivate init(

@@ -60,7 +60,7 @@ struct AccessLineFormat: Sendable {
         put(#","error":""#, record.error, &line)
         put(#","clientEnd":""#, record.departure?.rawValue, &line)
         put(#","reason":""#, record.reason?.sentence, &line, limit: reasonBytes)
-        put(#","repeatedAfter":""#, record.repeatedAfter, &line, limit: reasonBytes)
+        put(#","repeatedAfter":""#, record.retriedAfter, &line, limit: reasonBytes)
         put(#","attempts":"#, number: record.attempts, &line)
         if let at = record.response?.at { put(#","responseMs":"#, time: at - record.start, &line) }
         put(#","durationMs":"#, time: MonotonicClock.now - record.start, &line)

@@ -48,7 +48,7 @@ package final class RequestMonitor: NodeFeature {
     }
 
     /// The requests of the last minute, for each site that has had any.
-    func siteFigures(at now: Instant) -> [SiteKey: RequestFigures] {
+    func siteStatistics(at now: Instant) -> [SiteKey: RequestStatistics] {
         sites.withLock { $0 }.mapValues { $0.lastMinute(at: now) }
     }
 
@@ -59,7 +59,7 @@ package final class RequestMonitor: NodeFeature {
     }
 
     /// Counts an attempt that has failed, and whose request goes to another instance.
-    func noteRepeated(at key: TrafficKey, for site: SiteKey?, after failure: RequestFailure) {
+    func noteRetried(at key: TrafficKey, for site: SiteKey?, after failure: RequestFailure) {
         remember(failure, at: key, for: site, isRepeated: true)
         add(RequestResult(status: 0, failure: failure), to: key, at: MonotonicClock.now)
     }
@@ -115,7 +115,7 @@ package final class RequestMonitor: NodeFeature {
         failed.withLock { $0.add(entry) }
     }
 
-    /// Forgets the instances that are gone, and returns the rest; each self-examination calls it.
+    /// Forgets the instances that are gone, and returns the rest; each self-check calls it.
     package func snapshot(beside catalog: ServiceCatalog) -> TrafficSnapshot {
         var listed: Set<TrafficKey> = []
         var healthy: Set<TrafficKey> = []

@@ -42,7 +42,7 @@ struct RequestRecord: Sendable {
     /// Explains `error`, or how the last attempt has failed.
     var reason: FailureReason?
     /// The reasons of the attempts before the last one.
-    var repeatedAfter: String?
+    var retriedAfter: String?
     /// Bytes of content from the client.
     var bytesIn: Int = 0
     /// Bytes of the application's content for the client.
@@ -72,11 +72,11 @@ struct RequestRecord: Sendable {
     }
 
     /// Notes a failed attempt whose request goes on, and counts it against the present `instance`.
-    mutating func noteRepeat(after problem: Problem, _ monitor: RequestMonitor) {
+    mutating func noteRetry(after problem: Problem, _ monitor: RequestMonitor) {
         let reason = FailureReason(problem.body.detail)
-        repeatedAfter = repeatedAfter.map { "\($0) \(reason.sentence)" } ?? reason.sentence
+        retriedAfter = retriedAfter.map { "\($0) \(reason.sentence)" } ?? reason.sentence
         guard let service, let instance else { return }
-        monitor.noteRepeated(
+        monitor.noteRetried(
             at: TrafficKey(service, instance),
             for: site,
             after: RequestFailure(problem.body.code, reason)

@@ -8,7 +8,7 @@ import ServiceRouting
 /// (docs/internals/lane-protocol.md §8).
 struct TrafficReport: Equatable, Sendable {
     struct Site: Equatable, Sendable {
-        var figures = RequestFigures()
+        var statistics = RequestStatistics()
         var isInMaintenance: Bool = false
     }
 
@@ -19,8 +19,8 @@ struct TrafficReport: Equatable, Sendable {
     /// Bytes of a name or a code that are read.
     private static let textLimit: Int = 1_024
 
-    var figures: [TrafficKey: RequestFigures] = [:]
-    /// False if the node has proxied more than `figures` shows.
+    var statistics: [TrafficKey: RequestStatistics] = [:]
+    /// False if the node has proxied more than `statistics` shows.
     var isComplete: Bool = true
     /// `nil` from an earlier release.
     private(set) var sites: [SiteKey: Site]?
@@ -29,16 +29,27 @@ struct TrafficReport: Equatable, Sendable {
     var failures: [FailedRequests.Entry] = []
 
     init(_ table: TrafficTable, at now: Instant) {
-        figures = table.tallies.mapValues { $0.lastMinute(at: now) }.filter { $1.requests > 0 }
+        statistics = table.tallies.mapValues { $0.lastMinute(at: now) }.filter { $1.requests > 0 }
         isComplete = table.isComplete(at: now)
     }
 
     /// Takes whether each published site is in maintenance, and the requests of those with any.
-    mutating func setSites(_ maintenance: [SiteKey: Bool], _ figures: [SiteKey: RequestFigures]) {
+    mutating func setSites(
+        _ maintenance: [SiteKey: Bool],
+        _ statistics: [SiteKey: RequestStatistics]
+    ) {
         let all = maintenance.map { key, isInMaintenance in
-            (key, Site(figures: figures[key] ?? RequestFigures(), isInMaintenance: isInMaintenance))
+            (
+                key,
+                Site(
+                    statistics: statistics[key] ?? RequestStatistics(),
+                    isInMaintenance: isInMaintenance
+                )
+            )
         }
-        let busiest = all.sorted { ($1.1.figures.requests, $0.0) < ($0.1.figures.requests, $1.0) }
+        let busiest = all.sorted {
+            ($1.1.statistics.requests, $0.0) < ($0.1.statistics.requests, $1.0)
+        }
         sites = Dictionary(uniqueKeysWithValues: busiest.prefix(Self.siteLimit))
         hasAllSites = all.count <= Self.siteLimit
     }
@@ -48,7 +59,7 @@ struct TrafficReport: Equatable, Sendable {
         json.openObject()
         json.member("complete", isComplete)
         json.member("allSites", hasAllSites)
-        Self.write(figures, as: "rows", to: &json) { row, json in
+        Self.write(statistics, as: "rows", to: &json) { row, json in
             Self.write(row.key, to: &json)
             Self.write(row.value, to: &json)
         }
@@ -57,7 +68,7 @@ struct TrafficReport: Equatable, Sendable {
                 json.member("site", site.key.place)
                 json.member("service", site.key.service.text)
                 json.member("maintenance", site.value.isInMaintenance)
-                Self.write(site.value.figures, to: &json)
+                Self.write(site.value.statistics, to: &json)
             }
         }
         Self.write(failures, as: "failures", to: &json) { entry, json in
@@ -94,13 +105,13 @@ struct TrafficReport: Equatable, Sendable {
         json.member("id", key.instance?.id?.text)
     }
 
-    private static func write(_ figures: RequestFigures, to json: inout JSONWriter) {
-        json.member("requests", figures.requests)
-        json.member("errors", figures.failures)
-        json.member("perHour", Int((figures.perSecond * 3_600).rounded()))
+    private static func write(_ statistics: RequestStatistics, to json: inout JSONWriter) {
+        json.member("requests", statistics.requests)
+        json.member("errors", statistics.failures)
+        json.member("perHour", Int((statistics.perSecond * 3_600).rounded()))
         json.key("times")
         json.openArray()
-        for count in figures.times.counts { json.integer(count) }
+        for count in statistics.times.counts { json.integer(count) }
         json.closeArray()
     }
 
@@ -115,7 +126,7 @@ struct TrafficReport: Equatable, Sendable {
             case "allSites": hasAllSites = try json.bool()
             case "rows":
                 try json.enterArray()
-                while try json.nextElement() { add(figures: try Row(&json)) }
+                while try json.nextElement() { add(statistics: try Row(&json)) }
             case "sites":
                 sites = [:]
                 try json.enterArray()
@@ -130,19 +141,19 @@ struct TrafficReport: Equatable, Sendable {
         isComplete = isComplete && claimsAll
     }
 
-    private mutating func add(figures row: Row) {
-        guard let key = row.key, row.figures.requests >= max(1, row.figures.failures),
-            figures.count < TrafficTable.limit
+    private mutating func add(statistics row: Row) {
+        guard let key = row.key, row.statistics.requests >= max(1, row.statistics.failures),
+            statistics.count < TrafficTable.limit
         else { return isComplete = false }
-        figures[key] = row.figures
+        statistics[key] = row.statistics
     }
 
     private mutating func add(site row: Row) {
         guard let place = row.site, let service = row.key?.service,
-            row.figures.requests >= row.figures.failures, sites?.count ?? 0 < Self.siteLimit
+            row.statistics.requests >= row.statistics.failures, sites?.count ?? 0 < Self.siteLimit
         else { return isComplete = false }
         sites?[SiteKey(place, service)] =
-            Site(figures: row.figures, isInMaintenance: row.isInMaintenance)
+            Site(statistics: row.statistics, isInMaintenance: row.isInMaintenance)
     }
 
     private mutating func add(failure row: Row) {
@@ -159,7 +170,7 @@ struct TrafficReport: Equatable, Sendable {
         /// `nil` without a service, or with a text that is too long.
         var key: TrafficKey?
         var site: String?
-        var figures = RequestFigures()
+        var statistics = RequestStatistics()
         var isInMaintenance: Bool = false
         var at: Int64 = 0
         var code: String = ""
@@ -178,10 +189,10 @@ struct TrafficReport: Equatable, Sendable {
                 case "id": id = InstanceID(try json.string())
                 case "site": site = try json.string()
                 case "maintenance": isInMaintenance = try json.bool()
-                case "requests": figures.requests = try count(&json)
-                case "errors": figures.failures = try count(&json)
-                case "perHour": figures.perSecond = Double(try count(&json)) / 3_600
-                case "times": figures.times = try times(&json)
+                case "requests": statistics.requests = try count(&json)
+                case "errors": statistics.failures = try count(&json)
+                case "perHour": statistics.perSecond = Double(try count(&json)) / 3_600
+                case "times": statistics.times = try times(&json)
                 case "at": at = Int64(min(try json.number().unsigned ?? 0, 1 << 45))
                 case "code": code = try json.string()
                 case "reason": reason = try json.string()

@@ -10,9 +10,9 @@ package import Memberlist
 import Reactor
 import ServiceRouting
 
-/// `GET /traffic`: asks the members which requests they have proxied, and adds their figures.
+/// `GET /traffic`: asks the members which requests they have proxied, and adds their statistics.
 ///
-/// The figures change with every request, so they are not a part of `GET /services`.
+/// The statistics change with every request, so they are not a part of `GET /services`.
 package final class TrafficRoute: NodeFeature {
     /// Members that are asked; the others are named as not known.
     private static let memberLimit: Int = 128
@@ -45,7 +45,7 @@ package final class TrafficRoute: NodeFeature {
     private var own: TrafficReport {
         let now = MonotonicClock.now
         var report = TrafficReport(monitor.table, at: now)
-        report.setSites(sites.maintenance, monitor.siteFigures(at: now))
+        report.setSites(sites.maintenance, monitor.siteStatistics(at: now))
         report.failures = monitor.latestFailures
         return report
     }

@@ -6,7 +6,7 @@ import ServiceRouting
 /// Adds the members' reports up, for `GET /traffic`; percentiles come from the summed buckets.
 struct TrafficSum {
     private struct Site {
-        var figures = RequestFigures()
+        var statistics = RequestStatistics()
         var gateways: [String] = []
         var inMaintenance: [String] = []
     }
@@ -14,7 +14,7 @@ struct TrafficSum {
     /// Rows from which no further report is added.
     private static let rowLimit: Int = 10_000
 
-    private var rows: [TrafficKey: RequestFigures] = [:]
+    private var rows: [TrafficKey: RequestStatistics] = [:]
     private var sites: [SiteKey: Site] = [:]
     private var failures: [(gateway: String, entry: FailedRequests.Entry)] = []
     private var gateways: [String] = []
@@ -27,14 +27,14 @@ struct TrafficSum {
             return notKnown.append(name)
         }
         if !report.isComplete { notKnown.append(name) }
-        if !report.figures.isEmpty { gateways.append(name) }
-        // An earlier release without requests has nothing to add to any site's figures.
-        if !report.hasAllSites, report.sites != nil || !report.figures.isEmpty {
+        if !report.statistics.isEmpty { gateways.append(name) }
+        // An earlier release without requests has nothing to add to any site's statistics.
+        if !report.hasAllSites, report.sites != nil || !report.statistics.isEmpty {
             sitesNotKnown.append(name)
         }
-        for (key, row) in report.figures { rows[key, default: RequestFigures()].include(row) }
+        for (key, row) in report.statistics { rows[key, default: RequestStatistics()].include(row) }
         for (key, site) in report.sites ?? [:] {
-            sites[key, default: Site()].figures.include(site.figures)
+            sites[key, default: Site()].statistics.include(site.statistics)
             sites[key]?.gateways.append(name)
             if site.isInMaintenance { sites[key]?.inMaintenance.append(name) }
         }
@@ -54,7 +54,7 @@ struct TrafficSum {
                 site: key.place,
                 gateways: site.gateways.sorted(),
                 inMaintenance: site.inMaintenance.sorted(),
-                figures: Self.row(TrafficKey(key.service), site.figures)
+                figures: Self.row(TrafficKey(key.service), site.statistics)
             )
         }
         body.sitesNotKnown = sitesNotKnown.sorted()
@@ -84,17 +84,17 @@ struct TrafficSum {
         }
     }
 
-    private static func row(_ key: TrafficKey, _ figures: RequestFigures) -> TrafficBody.Row {
+    private static func row(_ key: TrafficKey, _ statistics: RequestStatistics) -> TrafficBody.Row {
         var row = TrafficBody.Row(
             service: key.service.text,
-            requests: figures.requests,
-            errors: figures.failures,
-            perSecond: figures.perSecond
+            requests: statistics.requests,
+            errors: statistics.failures,
+            perSecond: statistics.perSecond
         )
         row.member = key.instance?.member
         row.id = key.instance?.id?.text
-        row.p50Ms = figures.times.percentile(50)
-        row.p99Ms = figures.times.percentile(99)
+        row.p50Ms = statistics.times.percentile(50)
+        row.p99Ms = statistics.times.percentile(99)
         return row
     }
 }

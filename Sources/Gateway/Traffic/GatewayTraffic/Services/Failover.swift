@@ -24,17 +24,21 @@ struct Failover: ~Copyable {
     /// The client gets it in place of a later error, which could say that nothing was done.
     private(set) var doubt: Problem?
 
-    init(_ first: ServiceRoute.Attempt, of traffic: ServiceTraffic, for order: RequestProxy.Order) {
-        body = KeptBody(held: order.heldBytes)
+    init(
+        _ first: ServiceRoute.Attempt,
+        of traffic: ServiceTraffic,
+        for accepted: RequestProxy.Accepted
+    ) {
+        body = KeptBody(held: accepted.heldBytes)
         attempt = first
         self.traffic = traffic
-        key = order.key
+        key = accepted.key
         let method: AttemptHistory.Method =
-            switch order.head.method {
+            switch accepted.head.method {
             case .put, .delete: .idempotent
-            default: order.head.method.isIdempotent ? .safe : .other
+            default: accepted.head.method.isIdempotent ? .safe : .other
             }
-        history = AttemptHistory(method, target: order.head.target)
+        history = AttemptHistory(method, target: accepted.head.target)
     }
 
     /// The instance that the client should come back to; `nil` if its own is only passed over now.

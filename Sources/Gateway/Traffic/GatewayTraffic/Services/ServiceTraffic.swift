@@ -159,9 +159,9 @@ package final class ServiceTraffic: Sendable {
 
     private func ping(_ name: String) async {
         defer { watch.withLock { _ = $0.pinged.remove(name) } }
-        let order = CallOrder(name, "ping", body: [], timeout: Self.pingTimeout)
+        let outgoing = OutgoingCall(name, "ping", body: [], timeout: Self.pingTimeout)
         do throws(CallError) {
-            _ = try await order.reply(atMost: 1_024, by: access.node.call)
+            _ = try await outgoing.reply(atMost: 1_024, by: access.node.call)
         } catch {
             let isMissed = (try? access.roster.member(named: name))?.state != .alive
             switch error {

@@ -39,7 +39,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     /// Held until the end, so that a drain waits for the request.
     private var open: Application.OpenRequest?
     private var permit: StreamLimit.Permit?
-    private var upstream: ActiveRequest?
+    private var upstream: UpstreamExchange?
     /// The part of the request's body that is beyond the upstream's window, and its end.
     private var backlog: (content: ArraySlice<UInt8>, trailers: HeaderFields?) = ([], nil)
     /// How the application and the client see its address; `nil` behind a public listener.
@@ -50,7 +50,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     /// `nil` unless the response is a stream that a drain may end.
     private var ending: StreamEnding?
     /// `nil` unless the response is a WebSocket.
-    private var farewell: WebSocketFarewell?
+    private var closeFrame: WebSocketClose?
 
     /// Admits the request of `caller`, which may be this node, and sends it.
     init(
@@ -209,7 +209,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
         permit?.becomeEndless()
         ending = StreamEnding(status, fields, to: StreamEnding.Client(of: head))
         if status == .switchingProtocols, fields.upgradesToWebSocket {
-            farewell = WebSocketFarewell()
+            closeFrame = WebSocketClose()
         }
         if ending != nil { open?.becomeStream() }
     }
@@ -220,8 +220,8 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     }
 
     private func receive(_ content: [UInt8]) {
-        if let index = farewell?.place(inServers: content[...]) {
-            listener?.receive(.content(content[..<index] + WebSocketFarewell.frame))
+        if let index = closeFrame?.place(inServers: content[...]) {
+            listener?.receive(.content(content[..<index] + WebSocketClose.frame))
             return end(with: .end(trailers: HeaderFields()))
         }
         guard !content.isEmpty else { return }
@@ -278,15 +278,15 @@ extension ApplicationTransport: ApplicationUser {
     func receive(_ notice: Application.Notice) {
         switch notice {
         case .drainBegan: break
-        case .streamsEnd where farewell?.isOver == false: sayFarewell()
+        case .streamsEnd where closeFrame?.isOver == false: sendCloseFrame()
         case .streamsEnd where ending == .orderly: end(with: .end(trailers: HeaderFields()))
         case .streamsEnd, .denied: end(with: .failed(.ended(.cancelled)))
         }
     }
 
     /// Ends a WebSocket with a close frame, which must stand between two frames of the server.
-    private func sayFarewell() {
-        farewell?.isWanted = true
+    private func sendCloseFrame() {
+        closeFrame?.isWanted = true
         receive([UInt8]())
         guard let address else { return }
         loop.schedule(at: loop.now + Self.frameTime) {

@@ -51,18 +51,18 @@ final class LaneTransport: RequestTransport {
         let body =
             attempt.map { ServiceCall.body(for: $0.service, $0.instance.id, frames) } ?? frames
         let excess: [UInt8] = Array(body.dropFirst(TransportLimits.callBytes))
-        var order = CallOrder(
+        var outgoing = OutgoingCall(
             member,
             (attempt == nil ? PeerMethod.proxy : .service).rawValue,
             body: excess.isEmpty ? body : Array(body[..<TransportLimits.callBytes]),
             isStreamed: isSending || !excess.isEmpty,
             timeout: nil
         )
-        order.failsFast = attempt != nil
-        order.needsRoute = true
-        order.share = (attempt?.service ?? .upstream).text
+        outgoing.failsFast = attempt != nil
+        outgoing.needsRoute = true
+        outgoing.share = (attempt?.service ?? .upstream).text
         let address: LoopAddress = loop.admit(self)
-        let handle: CallHandle = node.call(order) { event in
+        let handle: CallHandle = node.call(outgoing) { event in
             // A node that has stopped ends the call at once, from within `call`.
             if let transport = address.objectOnThisThread as? LaneTransport, transport.call != nil {
                 return transport.receive(event)

@@ -9,7 +9,7 @@ struct MySQLLogin: Sendable {
         /// The reply is empty while the server's packet is incomplete.
         case goesOn(reply: [UInt8])
         /// `mayCount` unless the server has accepted or denied the login.
-        case ended(farewell: [UInt8], mayCount: Bool)
+        case ended(lastBytes: [UInt8], mayCount: Bool)
     }
 
     static let user: String = "pingd-check"
@@ -42,18 +42,18 @@ struct MySQLLogin: Sendable {
         var reply: [UInt8] = []
         while let packet = MySQLPacket(input) {
             input.removeFirst(packet.bytes.count)
-            if packet.payload.first == 0 { return .ended(farewell: Self.quit, mayCount: false) }
+            if packet.payload.first == 0 { return .ended(lastBytes: Self.quit, mayCount: false) }
             if let code = packet.errorCode {
-                return .ended(farewell: [], mayCount: !Self.denials.contains(code))
+                return .ended(lastBytes: [], mayCount: !Self.denials.contains(code))
             }
             questions += 1
             guard questions <= Self.questionLimit else {
-                return .ended(farewell: [], mayCount: true)
+                return .ended(lastBytes: [], mayCount: true)
             }
             reply += MySQLPacket(sequence: packet.sequence &+ 1, payload: answer(to: packet)).bytes
         }
         let isBounded: Bool = input.count <= MySQLPacket.limitBytes
-        return isBounded ? .goesOn(reply: reply) : .ended(farewell: [], mayCount: true)
+        return isBounded ? .goesOn(reply: reply) : .ended(lastBytes: [], mayCount: true)
     }
 
     /// For an unknown user, the server asks as for one of its accounts, with that account's plugin.

@@ -147,9 +147,9 @@ package struct TCPCheck: Sendable {
         case .goesOn(let reply):
             phase = .loggingIn(login)
             return [.send(reply)]
-        case .ended(let farewell, let mayCount):
+        case .ended(let lastBytes, let mayCount):
             if !mayCount { doubtfulLogins = 0 }
-            return [.send(farewell), .hangUp] + react(.passed)
+            return [.send(lastBytes), .hangUp] + react(.passed)
         }
     }
 

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Findings
+import GatewayAPI
+import GatewayCluster
+import GatewayJobs
+import GatewayMessages
+import Memberlist
+import Reactor
+
+/// Turns what a node has found out about job queues into facts for the findings.
+extension QueueReport {
+    func facts(among roster: MemberSnapshot) -> QueueFacts {
+        let now: Int64 = WallClock.microseconds / 1_000
+        func age(of member: Member) -> Duration {
+            .milliseconds(now - member.sinceUnixMilliseconds)
+        }
+        var facts = QueueFacts()
+        facts.queues = queues
+        facts.holding = holding
+        facts.absent = absent
+        facts.hasOneDisk = disks == 1
+        facts.age = .now - start
+        facts.drained = draining.filter { roster.member(named: $0)?.state == .alive }
+        // A suspect member has its own finding.
+        facts.silent = silent.filter { roster.member(named: $0)?.state == .alive }
+        // A member stays alive for a moment before it leaves, and for long if its disk fails.
+        facts.stopped = stopped.compactMap { name, known in
+            roster.member(named: name).map { (name, $0.isPresent ? known : age(of: $0)) }
+        }
+        guard queues.contains(where: { $0.onOneDisk > 0 }) else { return facts }
+        facts.changes = facts.stopped.map { ($0.member, true, $0.age) }
+        for member in roster.members
+        where age(of: member) < QueueFacts.repairTime
+            && JobTag(inMetadata: member.metadata)?.holderState == .holding
+        {
+            facts.changes.append((member.name, member.state != .alive, age(of: member)))
+        }
+        return facts
+    }
+
+    /// Whether the members that were asked are known to have no part of a queue.
+    var isEmpty: Bool { queues.isEmpty && silent.isEmpty }
+}

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Counting
+import Determinism
+import Findings
+import GatewayAPI
+import GatewayCluster
+import GatewayJobs
+import GatewayMessages
+import GatewayRequests
+import GatewayTraffic
+import Journal
+import LinkDiagnosis
+import Memberlist
+import Reactor
+import ServiceRouting
+import Synchronization
+import TextForms
+
+/// Finds everything that is wrong as far as this node alone can tell.
+struct SelfCheck: Sendable {
+    /// What one self-check has found.
+    struct Result: Sendable {
+        var report: NodeReport
+        /// The members, former ones included.
+        var roster: MemberSnapshot
+        var troubles: [MemberTrouble]
+        var node: NodeFacts
+        /// Whether `GET /readyz` would return 200.
+        var isReady: Bool
+        var services: Collected<[ServiceFacts]> = .notAsked
+        var missingRecords = MissingRecords()
+        /// The members that this node does not reach directly.
+        var routes: [String: LaneRoute] = [:]
+        var refusedReturns = RefusedReturns()
+        var unansweredJoins: Collected<[String: String]> = .notAsked
+        /// Findings of other members about themselves that explain what this node sees.
+        var told: [FindingBody] = []
+        /// This node's part, until `status` or the doctor adds what other members have.
+        var queues: QueueReport?
+        /// The same for the sites.
+        var gateways: GatewayFacts?
+        /// What the other members have found, if they were asked.
+        var reports: MemberReports?
+        var tags = ParsedTags()
+
+        /// Returns this node's facts; `areTested` says that `links` come from the doctor's test.
+        func facts(links: [FindingBody], areTested: Bool) -> ClusterFacts {
+            var facts = ClusterFacts(from: .inside)
+            let suspects: [MemberFacts] = report.unlistedSuspects.map { MemberFacts($0) }
+            facts.members = .known(roster.facts(with: tags) + suspects)
+            facts.time = WallClock.microseconds / 1_000
+            let lastAnswer: Instant? = report.links.values.compactMap(\.lastAnswer).max()
+            if let lastAnswer, !roster.otherLiveMembers.isEmpty {
+                facts.gossipAge = MonotonicClock.now - lastAnswer
+            }
+            facts.reportAge = reports?.age ?? .zero
+            facts.unseen = reports?.unseen ?? []
+            facts.gateways = gateways
+            facts.services = services
+            facts.missingRecords = missingRecords
+            if let queues { facts.queues = .known(queues.facts(among: roster)) }
+            facts.node = .known(node)
+            facts.reported = told
+            facts.measured = links
+            let lanes: [String: RouteFacts.Route] = routes.mapValues {
+                if case .detour(let relay) = $0 { .detour(relay) } else { .unreachable }
+            }
+            facts.routes = .known(RouteFacts(of: report.name, lanes, linksAreTested: areTested))
+            facts.shared = reports?.findings ?? []
+            facts.gaps = reports?.unchecked ?? []
+            facts.unansweredJoins = unansweredJoins
+            facts.refusedReturns = .known([report.name: refusedReturns])
+            return facts
+        }
+    }
+
+    /// Members that have fallen silent within this time may explain a poor health score.
+    private static let silenceMemory: Int64 = 5 * 60_000
+    /// How long the node's thread, and the journal's, may take to answer.
+    private static let timeout = Duration.seconds(1)
+    /// The time after which a late journal is an error; until then its state is not known.
+    private static let hangTime = Duration.seconds(3)
+
+    let access: NodeAccess
+    let history: MemberHistory
+    let feed: Feed
+    let journal: JournalStore?
+    let outbox: Outbox?
+    let consumers: ConsumerQueue?
+    let queues: JobQueues
+    let counts: NamedCounts
+    let recent: RecentCounts
+    let monitor: RequestMonitor
+    let traffic: ServiceTraffic
+    let services: LocalServices
+    let expected: ExpectedServices
+    let gateways: SiteSurvey
+    let certificates: CertificateDriver
+    let tokens: RefusedTokens
+    private let probe = JournalProbe()
+
+    func runSelfCheck() async throws(Problem) -> Result {
+        guard let answer = await Self.answer({ access.report($0) }) else { throw .nodeNotReached }
+        guard let report = answer else { throw .nodeStopped }
+        let now = WallClock.microseconds / 1_000
+        let roster = access.roster.soFar
+        let troubles = MemberWatch(history: history, report, at: now).troubles(in: roster)
+        let readings = counts.now(with: report)
+        let readiness = access.node.readiness
+        var statistics = Self.processFacts(report)
+        statistics.add(readiness)
+        statistics.knowsMembers = roster.isComplete
+        statistics.hasSilentMembers = troubles.contains {
+            $0.state == .alive || now - $0.since < Self.silenceMemory
+        }
+        statistics.certificates = certificates.facts
+        statistics.certificateTime = Self.overdueCertificate(
+            readings,
+            statistics.certificates,
+            at: now
+        )
+        let growth: RecentCounts.Growth = recent.growth(
+            to: readings.counters,
+            at: MonotonicClock.now
+        )
+        let catalog: ServiceCatalog = access.roster.servicesSoFar
+        statistics.traffic = TrafficFacts(monitor.snapshot(beside: catalog), clock: now)
+        statistics.traffic.silences = traffic.silences.mapValues {
+            ($0.time, $0.waited, $0.abandoned, $0.isCertain)
+        }
+        statistics.expectations = expected.all
+        statistics.refusedTokens = tokens.persisting(at: MonotonicClock.now)
+        async let sites = gateways.ownFacts()
+        statistics.traffic.standbys = services.failingStandbys
+        statistics.lacksRoomForJobTag = queues.lacksRoomForTag
+        statistics.jobDiskTrouble = queues.diskTrouble
+        statistics.damagedJobs = queues.damagedJobs
+        async let ownQueues = queues.watch.ownQueues()
+        let kept: JournalUsage? = if let journal { await stored(in: journal) } else { nil }
+        statistics.add(growth, gauges: CountsByName(values: readings.gauges), kept)
+        statistics.add(kept?.takeover, among: roster.snapshot)
+        statistics.sites = await sites.sites
+        statistics.standstills = await ownQueues?.standstills ?? []
+        return Result(
+            report: report,
+            roster: roster.snapshot,
+            troubles: troubles,
+            node: statistics,
+            isReady: access.isReady && kept?.trouble == nil,
+            services: catalog.facts,
+            missingRecords: catalog.missingRecords,
+            routes: access.node.routes.all,
+            refusedReturns: RefusedReturns(report.mismatchedHosts, roster.snapshot, at: now),
+            // A node that has not joined says so, with the same addresses.
+            unansweredJoins: readiness.hasJoined ? .known(report.unansweredJoins) : .notAsked,
+            queues: await ownQueues,
+            gateways: await sites.gateways,
+            tags: access.roster.tags
+        )
+    }
+
+    private static func processFacts(_ report: NodeReport) -> NodeFacts {
+        let process = ProcessStatistics.now
+        var facts = NodeFacts(name: report.name)
+        facts.lostAddress = lostAddress(report.boundAddress)
+        facts.uptime = report.uptime
+        facts.healthScore = report.healthScore
+        facts.openDescriptors = process.openDescriptors
+        facts.maximumDescriptors = process.maximumDescriptors
+        return facts
+    }
+
+    /// The time left of a certificate in a file whose renewal is overdue.
+    private static func overdueCertificate(
+        _ readings: Readings,
+        _ facts: CertificateFacts,
+        at now: Int64
+    )
+        -> Duration?
+    {
+        guard let expiry = readings.gauges[CountName.certificateExpiry.text],
+            !facts.orderedExpiries.contains(Int64(clamping: expiry)),
+            let renewal = readings.gauges[CountName.certificateRenewal.text], renewal <= now / 1_000
+        else { return nil }
+        return .seconds(Int64(clamping: expiry) - now / 1_000)
+    }
+
+    /// The host of `bound`, if the system refuses another socket at that address.
+    private static func lostAddress(_ bound: String) -> String? {
+        let host = HostPort(authority: bound).host
+        guard let address = SocketAddress(literal: host, port: 0), !address.isWildcard else {
+            return nil
+        }
+        return address.isOfThisMachine ? nil : host
+    }
+
+    private func stored(in journal: JournalStore) async -> JournalUsage {
+        var stored = JournalUsage()
+        stored.limits = journal.limits
+        stored.deadLetters = journal.statistics.deadLetters
+        guard let trouble = await Self.answer({ probe.ask(feed, $0) }) else {
+            stored.isComplete = false
+            if probe.waitingTime >= Self.hangTime { stored.trouble = "its disk does not respond" }
+            return stored
+        }
+        stored.trouble = trouble.map { "\($0)" }
+        stored.backlog = journal.statistics.backlog.total
+        async let consumers = journal.perform(.consumers(), within: Self.timeout)
+        async let unread = journal.perform(.unread(limit: 5), within: Self.timeout)
+        async let recipients = journal.perform(.recipients(limit: 1_000), within: Self.timeout)
+        async let takeover = journal.perform(.takeover(), within: Self.timeout)
+        guard
+            case (let consumers?, let unread?, let recipients?, let takeover?) =
+                await (consumers, unread, recipients, takeover)
+        else {
+            stored.isComplete = false
+            return stored
+        }
+        stored.takeover = takeover
+        stored.consumers = consumers
+        stored.unread = unread
+        stored.hasHadReader = feed.hasHadReader
+        stored.outbox = recipients.map { ($0, outbox?.reason(for: $0.name) ?? .sending) }
+        if let queue = self.consumers {
+            let stuck: [StuckConsumer]? = await Self.answer { queue.findStuck($0) } ?? nil
+            stored.stuck = stuck ?? []
+            stored.isComplete = stuck != nil
+        }
+        return stored
+    }
+
+    /// Waits for what a callback brings; `nil` if nothing comes in time.
+    ///
+    /// A hanging disk or thread is a finding, and must not hold back the other findings.
+    private static func answer<Value: Sendable>(
+        _ ask: (@escaping @Sendable (Value) -> Void) -> Void
+    ) async -> Value? {
+        let (answers, continuation) = AsyncStream<Value>.makeStream()
+        ask { continuation.yield($0) }
+        return await answers.next(within: timeout)
+    }
+}
+
+/// Asks whether the journal works, and remembers for how long no answer has come.
+private final class JournalProbe: Sendable {
+    private let askedAt = Mutex<Instant?>(nil)
+
+    var waitingTime: Duration { askedAt.withLock { $0 }.map { MonotonicClock.now - $0 } ?? .zero }
+
+    func ask(_ feed: Feed, _ completion: @escaping @Sendable (JournalError?) -> Void) {
+        askedAt.withLock { $0 = $0 ?? MonotonicClock.now }
+        feed.findTrouble { [self] trouble in
+            askedAt.withLock { $0 = nil }
+            completion(trouble)
+        }
+    }
+}

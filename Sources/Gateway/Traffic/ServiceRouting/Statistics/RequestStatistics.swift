@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+
+/// Counts response times in buckets, so that the counts of several nodes can be added.
+package struct ResponseTimes: Equatable, Sendable {
+    /// The upper bounds in microseconds, from 0.1 ms to 800 s; `pingd.traffic` relies on them.
+    package static let bounds: [Int64] = [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000]
+        .flatMap { (scale: Int64) -> [Int64] in
+            [100, 125, 150, 200, 250, 300, 400, 500, 600, 800].map { $0 * scale }
+        }
+
+    /// Ends with the last bucket that is not empty.
+    package private(set) var counts: [Int] = []
+
+    package init() {}
+
+    /// The last bucket also takes longer times.
+    static func bucket(of time: Duration) -> Int {
+        let microseconds: Int64 = time.nanoseconds / 1_000
+        return bounds.firstIndex { microseconds <= $0 } ?? bounds.count - 1
+    }
+
+    package mutating func add(_ count: Int, to bucket: Int) {
+        guard count > 0, Self.bounds.indices.contains(bucket) else { return }
+        while counts.count <= bucket { counts.append(0) }
+        counts[bucket] += count
+    }
+
+    /// The milliseconds within which this share of the responses began; `nil` without any.
+    package func percentile(_ percent: Int) -> Double? {
+        var rest: Int = (counts.reduce(0, +) * percent + 99) / 100
+        for (count, bound) in zip(counts, Self.bounds) {
+            rest -= count
+            if rest <= 0 { return Double(bound) / 1_000 }
+        }
+        return nil
+    }
+}
+
+/// The requests of a service or an instance in some period.
+package struct RequestStatistics: Equatable, Sendable {
+    package var requests: Int = 0
+    package var failures: Int = 0
+    package var perSecond: Double = 0
+    package var times = ResponseTimes()
+
+    package init() {}
+
+    package mutating func include(_ other: RequestStatistics) {
+        requests += other.requests
+        failures += other.failures
+        perSecond += other.perSecond
+        for (bucket, count) in other.times.counts.enumerated() { times.add(count, to: bucket) }
+    }
+
+    mutating func add(hasFailed: Bool, bucket: Int?) {
+        requests += 1
+        if hasFailed { failures += 1 }
+        if let bucket { times.add(1, to: bucket) }
+    }
+}

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Determinism
+
+/// Explains a failure to the operator; a visitor does not see it.
+package struct FailureReason: Equatable, Sendable {
+    /// Bytes that are kept; the sentence may come from another member.
+    private static let limit: Int = 400
+
+    package let sentence: String
+    /// Whether the application has sent a response that is malformed or breaks off.
+    package let isInResponse: Bool
+
+    package init(_ sentence: String, isInResponse: Bool = false) {
+        let isShort: Bool = sentence.utf8.count <= Self.limit
+        self.sentence =
+            isShort
+            ? sentence : String(decoding: sentence.utf8.prefix(Self.limit), as: UTF8.self) + "…"
+        self.isInResponse = isInResponse
+    }
+}
+
+/// What a service has done wrong with one request.
+package struct RequestFailure: Equatable, Sendable {
+    /// An error code, or the application's status.
+    package let code: String
+    package let reason: FailureReason?
+
+    package init(_ code: String, _ reason: FailureReason? = nil) {
+        self.code = code
+        self.reason = reason
+    }
+}
+
+/// How a request, a forwarded connection or one attempt has ended.
+package struct RequestResult: Sendable {
+    let status: Int
+    let failure: RequestFailure?
+    let bucket: Int?
+    let seconds: Double
+
+    /// - Parameters:
+    ///   - status: 0 without an HTTP response.
+    ///   - failure: `nil` unless the service is to blame.
+    ///   - wait: the time until the application's response began, if it did.
+    package init(status: Int, failure: RequestFailure? = nil, wait: Duration? = nil) {
+        self.status = status
+        self.failure = failure
+        bucket = wait.map(ResponseTimes.bucket)
+        seconds = Double(wait?.nanoseconds ?? 0) / 1e9
+    }
+}
+
+/// Counts one node's requests to a service or an instance: in all, and in the last minute.
+package struct RequestTally: Sendable {
+    package static let statusClasses: [String] = ["none", "1xx", "2xx", "3xx", "4xx", "5xx"]
+    private static let slotNanoseconds: Int64 = 10_000_000_000
+    private static let slots: Int64 = 6
+
+    package private(set) var total = RequestStatistics()
+    /// In the order of `statusClasses`.
+    package private(set) var byStatus: SIMD8<Int> = .zero
+    /// The sum of the response times.
+    package private(set) var seconds: Double = 0
+    package private(set) var lastUse: Instant = .origin
+    package var watch = FailureWatch()
+    /// The first request after a minute without any.
+    private var start: Instant = .origin
+    private var recent: [(slot: Int64, statistics: RequestStatistics)] = []
+
+    package init() {}
+
+    /// Returns whether the requests begin to count as failing with this one.
+    package mutating func add(_ result: RequestResult, at now: Instant) -> Bool {
+        let slot: Int64 = now.nanoseconds / Self.slotNanoseconds
+        if recent.isEmpty || recent[recent.count - 1].slot < slot {
+            recent.removeAll { $0.slot <= slot - Self.slots }
+            if recent.isEmpty { start = now }
+            recent.append((slot, RequestStatistics()))
+        }
+        let hasFailed: Bool = result.failure != nil
+        recent[recent.count - 1].statistics.add(hasFailed: hasFailed, bucket: result.bucket)
+        total.add(hasFailed: hasFailed, bucket: result.bucket)
+        byStatus[min(max(result.status / 100, 0), 5)] += 1
+        seconds += result.seconds
+        lastUse = now
+        if let failure = result.failure { return watch.fail(total.requests, failure, at: now) }
+        if result.bucket != nil { watch.succeed(at: now) }
+        return false
+    }
+
+    /// The last 50 to 60 seconds.
+    package func lastMinute(at now: Instant) -> RequestStatistics {
+        let first: Int64 = now.nanoseconds / Self.slotNanoseconds - Self.slots + 1
+        var sum = RequestStatistics()
+        for (slot, statistics) in recent where slot >= first { sum.include(statistics) }
+        let period: Int64 = now.nanoseconds - max(start.nanoseconds, first * Self.slotNanoseconds)
+        sum.perSecond = Double(sum.requests) / max(1, Double(period) / 1e9)
+        return sum
+    }
+}
+
+/// Decides whether requests count as failing.
+///
+/// The rules count requests instead of seconds. An ejected instance gets so few requests that its
+/// failures would vanish in a share of the last minute.
+package struct FailureWatch: Sendable {
+    private static let rules: [(failures: Int, among: Int)] = [(2, 20), (5, 1_000)]
+    private static let keptFailures: Int = 5
+    /// Long enough for five failures with an ejection after each.
+    private static let memory: Duration = .seconds(180)
+    /// A good response ends the trouble if it comes so long after the last failure.
+    private static let recovery: Duration = .seconds(15)
+    /// When the trouble ends without such a response; longer than the longest ejection.
+    private static let expiry: Duration = .seconds(40)
+
+    private var failures: [(request: Int, at: Instant, failure: RequestFailure)] = []
+    private var trouble: (start: Instant, last: Instant)?
+
+    package init() {}
+
+    /// The latest failures, the newest first.
+    package var latest: [RequestFailure] { failures.reversed().map(\.failure) }
+
+    /// For how long requests have been failing; `nil` if they are not.
+    package func failingTime(at now: Instant) -> Duration? {
+        trouble.flatMap { now - $0.last < Self.expiry ? now - $0.start : nil }
+    }
+
+    mutating func succeed(at now: Instant) {
+        if let last = trouble?.last, now - last >= Self.recovery { trouble = nil }
+    }
+
+    /// Returns whether the trouble begins with this failure.
+    mutating func fail(_ request: Int, _ failure: RequestFailure, at now: Instant) -> Bool {
+        failures.removeAll { now - $0.at > Self.memory }
+        if failures.count == Self.keptFailures { failures.removeFirst() }
+        failures.append((request, now, failure))
+        let isFrequent: Bool = Self.rules.contains { rule in
+            failures.count { request - $0.request < rule.among } >= rule.failures
+        }
+        guard isFrequent else { return false }
+        let start: Instant? = failingTime(at: now) == nil ? nil : trouble?.start
+        trouble = (start ?? now, now)
+        return start == nil
+    }
+}

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import HTTP1
+import Logging
+import Reactor
+
+/// The data of a request that its response needs.
+struct RequestMetadata {
+    /// The `X-Request-Id` of the response.
+    let id: String
+    /// `nil` unless requests are logged.
+    var log: RequestLog?
+    /// `nil` for a refused connection, which has no request.
+    var measured: RequestCounter.Measured?
+    /// `nil` for a refused connection, and for a malformed request.
+    var request: RoutedRequest?
+
+    /// See `Router.fieldChange`.
+    var fieldChange: Router.FieldChange? { request?.fieldChange }
+}
+
+/// Logs one request at level debug.
+///
+/// The line has neither the query nor fields, because they may hold secrets.
+final class RequestLog {
+    private let head: RequestHead
+    private let began: Instant
+
+    init(_ head: RequestHead) {
+        self.head = head
+        began = MonotonicClock.now
+    }
+
+    func write(_ status: HTTPStatus, bytes: Int, id: String, peer: String, to logger: Logger) {
+        let (seconds, attoseconds) = (MonotonicClock.now - began).components
+        let microseconds = seconds * 1_000_000 + attoseconds / 1_000_000_000_000
+        logger.debug(
+            "request",
+            metadata: [
+                "id": "\(id)", "peer": "\(peer)", "method": "\(head.method.name)",
+                "path": "\(head.path)", "status": "\(status.code)", "bytes": "\(bytes)",
+                "us": "\(microseconds)",
+            ]
+        )
+    }
+}
+
+/// Generates request IDs of 15 characters: eight random ones for the loop, and a counter.
+final class RequestIDGenerator {
+    private var count: UInt64 = 0
+    /// The last ID.
+    private var text: [UInt8] = Array(repeating: alphabet[0], count: 15)
+
+    init(seed: UInt64) {
+        var random = SplitMix64(seed: seed)
+        write(random.next(), at: 0..<8)
+    }
+
+    func next() -> String {
+        count &+= 1
+        // Only the last digit changes, unless there is a carry.
+        write(count, at: count & 31 == 0 ? 8..<15 : 14..<15)
+        return String(decoding: text, as: UTF8.self)
+    }
+
+    /// The client's ID, if it has 1 to 128 visible ASCII characters.
+    static func accepted(_ id: String?) -> String? {
+        guard let id, (1...128).contains(id.utf8.count),
+            id.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
+        else { return nil }
+        return id
+    }
+
+    private func write(_ number: UInt64, at indices: Range<Int>) {
+        var rest = number
+        for index in indices.reversed() {
+            text[index] = Self.alphabet[Int(rest & 31)]
+            rest >>= 5
+        }
+    }
+
+    private static let alphabet: [UInt8] = Array("0123456789abcdefghjkmnpqrstvwxyz".utf8)
+}
+
+/// Counts and logs requests, in whichever protocol they come.
+extension ServerLoop {
+    func begin(_ request: RoutedRequest) -> RequestMetadata {
+        counters.requests.increment()
+        return RequestMetadata(
+            id: request.requestID ?? requestIDs.next(),
+            log: logsRequests ? RequestLog(request.head) : nil,
+            measured: requestCounter.begin(request.route, request.head.method, at: loop.now),
+            request: request
+        )
+    }
+
+    func begin(refusing fault: HTTPFault, of peer: SocketAddress) -> RequestMetadata {
+        counters.count { statistics in
+            statistics.faults[fault.reason, default: 0] += 1
+            if fault == .timeout { statistics.timeouts += 1 }
+        }
+        context.logger.debug(
+            "refused a malformed request",
+            metadata: ["peer": "\(peer.peerName)", "reason": "\(fault.reason)"]
+        )
+        return RequestMetadata(
+            id: requestIDs.next(),
+            measured: requestCounter.begin(Router.malformed, nil, at: loop.now)
+        )
+    }
+
+    /// Adds the request's ID and the date.
+    func response(_ response: Response, _ note: RequestMetadata) -> ServerResponse {
+        var fields = response.fields
+        note.fieldChange?(&fields)
+        var complete = ServerResponse(
+            response.status,
+            fields: fields,
+            body: response.body,
+            requestID: note.id,
+            date: date
+        )
+        complete.isProxied = response.isProxied
+        return complete
+    }
+
+    /// Counts and logs a response.
+    func count(_ status: HTTPStatus, bytes: Int, _ note: RequestMetadata, to socket: ClientSocket) {
+        counters.add(status)
+        if let measured = note.measured {
+            requestCounter.end(measured, status, at: MonotonicClock.now)
+        }
+        note.log?.write(
+            status,
+            bytes: bytes,
+            id: note.id,
+            peer: socket.peer.peerName,
+            to: context.logger
+        )
+    }
+
+    /// Counts a request whose client has disconnected before the response.
+    func countDeparture(_ note: RequestMetadata?) {
+        if let measured = note?.measured { requestCounter.abandon(measured) }
+    }
+}
