@@ -43,7 +43,10 @@ struct HelpExampleTests {
         }
         let nodes = try Self.examples(onScreenOf: "pingd")
         try #require(nodes.count == 2)
-        for node in nodes { try run("\(node) >/dev/null 2>&1 &") }
+        // A node announces a private address of its machine.
+        try run("ip link add lan type veth && ip address add 10.0.0.1/24 dev lan")
+        try run("ip link set veth0 up && ip link set lan up")
+        for node in nodes { try run("\(node) &>>nodes.log &") }
         try run("pingctl wait --members 2")
         let examples = try Self.examples(onScreenOf: "pingctl")
         try #require(examples.count == 12)

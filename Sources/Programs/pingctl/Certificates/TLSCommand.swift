@@ -35,10 +35,10 @@ struct InitCertificatesCommand: ClientCommand {
             make certificates that all of them trust.
 
             EXAMPLES
-              pingctl tls init web1 web2,web2.example,10.0.0.2
+              pingctl tls init web3,web3.example,10.0.0.3
               pingctl tls init --client 'grafana read'
-              pingd --http 0.0.0.0:8946 --http-tls-cert web1.pem --http-tls-client-ca ca.pem
-              pingctl self --url https://web1:8946 --cacert ca.pem --client-cert admin.pem
+              pingd --http 0.0.0.0:8946 --http-tls-cert web3.pem --http-tls-client-ca ca.pem
+              pingctl self --url https://web3:8946 --cacert ca.pem --client-cert admin.pem
             """
     )
 

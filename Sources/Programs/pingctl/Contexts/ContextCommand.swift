@@ -16,7 +16,7 @@ struct ContextCommand: ParsableCommand {
             read. Tokens stay in their own files.
 
             EXAMPLES
-              pingctl context add prod --url https://web1.example.com --token-file prod.token
+              pingctl context add prod --url https://web1.example --token-file prod.token
               pingctl context use prod
               pingctl context
               pingctl --context prod members
@@ -39,7 +39,7 @@ struct AddContextCommand: ClientCommand {
 
             EXAMPLES
               pingctl context add local --url unix:/run/pingd.sock
-              pingctl context add prod --url https://web1.example.com --token-file prod.token
+              pingctl context add prod --url https://web1.example --token-file prod.token
             """
     )
 

@@ -22,7 +22,7 @@ struct ForgetCommand: NodeCommand {
             EXAMPLES
               pingctl forget web3
               pingctl forget web3 --dry-run
-              pingctl forget web3 web4 -o json
+              pingctl forget web2 web3 -o json
             """
     )
 

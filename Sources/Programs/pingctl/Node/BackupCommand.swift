@@ -21,7 +21,7 @@ struct BackupCommand: ClientCommand {
             EXAMPLES
               pingctl backup web1.sqlite
               pingctl backup - | gzip >web1.sqlite.gz
-              pingctl backup /backup/web1.sqlite --url http://10.0.0.1:8946
+              pingctl backup web2.sqlite --url http://127.0.0.1:8947
             """
     )
 

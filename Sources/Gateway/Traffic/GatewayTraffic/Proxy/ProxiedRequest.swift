@@ -74,39 +74,15 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         let address: LoopAddress = client.loop.admit(self)
         self.address = address
         do throws(Problem) {
-            attempt(at: try firstMember(address))
+            permit = try proxy.permit(for: accepted.destination)
+            switch accepted.destination {
+            case .member(let name): attempt(at: name)
+            case .service(let route):
+                failover = try Failover(accepted, on: route, of: proxy, watcher: address)
+                attempt(at: failover?.attempt?.member)
+            }
         } catch {
             refuse(error)
-        }
-    }
-
-    /// Takes the request's permit, and chooses its first instance.
-    private func firstMember(_ address: LoopAddress) throws(Problem) -> String {
-        guard !proxy.access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
-        switch accepted.destination {
-        case .member(let name):
-            permit = proxy.streams.share(of: .clients(of: name)).admit()
-            guard permit != nil else { throw .tooManyStreams(to: name) }
-            return name
-        case .service(let route):
-            let resolved: ServiceRoute.Resolved =
-                try route.resolve(
-                    in: proxy.access.roster,
-                    needsAllMembers: accepted.key?.needsAllMembers == true
-                )
-            permit = route.streams.admit()
-            guard permit != nil else { throw .tooManyStreams(to: route.name.text) }
-            let all: Candidates = resolved.service.candidates
-            guard
-                let first = proxy.traffic.begin(
-                    on: route,
-                    among: all,
-                    key: accepted.key,
-                    watcher: address
-                )
-            else { throw .noHealthyInstance(resolved.service) }
-            failover = Failover(first, of: proxy.traffic, for: accepted)
-            return first.member
         }
     }
 

@@ -234,6 +234,19 @@ package final class RequestProxy: Sendable {
         monitor.note(record)
     }
 
+    /// Counts one more request against the limit of its service or member.
+    func permit(for destination: Destination) throws(Problem) -> StreamLimit.Permit {
+        guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
+        switch destination {
+        case .member(let name):
+            if let permit = streams.share(of: .clients(of: name)).admit() { return permit }
+            throw .tooManyStreams(to: name)
+        case .service(let route):
+            if let permit = route.streams.admit() { return permit }
+            throw .tooManyStreams(to: route.name.text)
+        }
+    }
+
     /// This node is one intermediary, and another member the next.
     private func hops(to destination: Destination) -> UInt32 {
         guard case .member(let name) = destination else { return 2 }

@@ -24,15 +24,26 @@ struct Failover: ~Copyable {
     /// The client gets it in place of a later error, which could say that nothing was done.
     private(set) var doubt: Problem?
 
+    /// Chooses the first instance; `watcher` is the address of an `AttemptWatcher`.
     init(
-        _ first: ServiceRoute.Attempt,
-        of traffic: ServiceTraffic,
-        for accepted: RequestProxy.Accepted
-    ) {
-        body = KeptBody(held: accepted.heldBytes)
+        _ accepted: RequestProxy.Accepted,
+        on route: ServiceRoute,
+        of proxy: RequestProxy,
+        watcher: LoopAddress
+    ) throws(Problem) {
+        let key: Affinity? = accepted.key
+        let resolved: ServiceRoute.Resolved =
+            try route.resolve(
+                in: proxy.access.roster,
+                needsAllMembers: key?.needsAllMembers == true
+            )
+        let all: Candidates = resolved.service.candidates
+        guard let first = proxy.traffic.begin(on: route, among: all, key: key, watcher: watcher)
+        else { throw .noHealthyInstance(resolved.service) }
         attempt = first
-        self.traffic = traffic
-        key = accepted.key
+        body = KeptBody(held: accepted.heldBytes)
+        traffic = proxy.traffic
+        self.key = key
         let method: AttemptHistory.Method =
             switch accepted.head.method {
             case .put, .delete: .idempotent
