@@ -6751,7 +6751,7 @@ components:
         onlyHere:
           type: integer
           minimum: 0
-          description: Those of them that no other reachable member has.
+          description: Those of them that no other reachable member has, unless it is drained too.
     Stranded:
       type: object
       required: [inbox, deadLetters, outbox]

@@ -163,7 +163,7 @@ final class Holders {
     ) -> QueueReply? {
         var values = QueueSettings()
         body(&values)
-        var change = SettingsChange(values, leastRevision: 1)
+        var change = SettingsChange(values, revision: lastTicket + 1)
         change.fields = Set(fields)
         return ask(.settings(change), at: index)
     }
@@ -196,6 +196,10 @@ final class Holders {
     func count(at index: Int = 0) -> QueueCount? {
         guard case .counts(let counts, _) = ask(.count, at: index) else { return nil }
         return counts.first
+    }
+
+    func holdings(at index: Int) -> JobHoldings? {
+        tables[ranked[index]].flatMap { holders[ranked[index]]?.holdings($0.tally) }
     }
 
     /// The places in `ranked` of the running members that have the payload.

@@ -61,6 +61,71 @@ import Testing
         #expect(cluster.count()?.settings?.values?.isPaused == true)
     }
 
+    @Test func `a purge that arrives late spares the jobs that were added since its start`() throws
+    {
+        let cluster = Holders(2)
+        cluster.add(cluster.jobs(2))
+        cluster.pass(.seconds(1))
+        guard case .cutoff(let cutoff) = cluster.ask(.cutoff(age: .zero)) else { throw NoReply() }
+        cluster.pass(.seconds(1))
+        let later = cluster.jobs(3)
+        cluster.add(later)
+        cluster.pass(.seconds(1))
+        let purge = JobPurge([.waiting], upTo: cutoff, includesCopies: true)
+        #expect(cluster.ask(.purge(purge)) == .purged(2, next: nil))
+        #expect(Set(cluster.work()) == Set(later.map(\.id)))
+        cluster.start(cluster.ranked[0])
+        #expect(cluster.ask(.purge(purge)) == .later)
+    }
+
+    private struct NoReply: Error {}
+
+    @Test func `a change of settings that arrives late undoes no later one`() {
+        let cluster = Holders(2)
+        var late = SettingsChange(QueueSettings(), revision: 1)
+        late.fields = [.paused]
+        cluster.set(.paused) { $0.isPaused = true }
+        #expect(cluster.ask(.settings(late)) == .superseded(by: 1))
+        #expect(cluster.count()?.settings?.values?.isPaused == true)
+    }
+
+    @Test func `settings are not known while both holders are away, unless they are forgotten`() {
+        let cluster = Holders(3)
+        cluster.set(.paused) { $0.isPaused = true }
+        for name in cluster.ranked.prefix(2) { cluster.kill(name) }
+        #expect(cluster.ask(.settings(nil), at: 2) == .later)
+        #expect(cluster.set(at: 2, .attempts) { $0.defaults.attempts = 3 } == .later)
+        for name in cluster.ranked.prefix(2) { cluster.members[name]?.isRetired = true }
+        cluster.pass(.zero)
+        #expect(cluster.ask(.settings(nil), at: 2) == .settings(nil, copies: 0))
+    }
+
+    @Test func `a drained disk does not count on another drained one`() {
+        let cluster = Holders(2)
+        cluster.add(cluster.jobs(3))
+        cluster.members[cluster.ranked[0]]?.holderState = .draining
+        cluster.pass(.zero)
+        #expect(cluster.holdings(at: 0)?.withoutOtherHolder == 0)
+        #expect(cluster.holdings(at: 1)?.withoutOtherHolder == 3)
+    }
+
+    @Test func `a holder that leaves hands over the ends of jobs that an absent one has`() {
+        let cluster = Holders(3)
+        let (first, second) = (cluster.ranked[0], cluster.ranked[1])
+        let jobs = cluster.jobs(3)
+        cluster.add(jobs)
+        cluster.kill(first)
+        _ = cluster.ask(.cancel(jobs.map(\.id)), at: 1)
+        cluster.members[second]?.holderState = .draining
+        cluster.pass(.zero)
+        cluster.kill(second)
+        cluster.pass(.seconds(600))
+        cluster.start(first, disk: cluster.tables[first] ?? MemoryTable())
+        cluster.pass(.zero)
+        cluster.pass(.seconds(5))
+        #expect(cluster.work() == [] && cluster.disks(with: jobs[0]) == [])
+    }
+
     @Test func `the jobs of a forgotten holder get another copy at once`() {
         let cluster = Holders(3)
         let job = cluster.jobs(1)

@@ -80,7 +80,7 @@ import Testing
         let node = try NodeProcess.holder("one")
         try node.add(3)
         let drained = try node.run("queues drain", exitingWith: 2)
-        #expect(drained.errors.contains("no other member has 3 jobs"))
+        #expect(drained.errors.contains("no member that holds queues has 3 jobs"))
         #expect(try node.run("queues resume").output == "resumed; this node's disk has 3 jobs\n")
         for (leave, status) in [("leave --dry-run", Int32(0)), ("leave --yes", 2)] {
             let errors = try node.run(leave, exitingWith: status).errors

@@ -140,7 +140,11 @@ package final class JobQueues: NodeFeature {
         guard let held = await driver?.holdings() else { throw .holderUnavailable([]) }
         let isHolding = try client.view().members.holding.contains(client.access.roster.localName)
         return Response(
-            json: HoldingBody(holding: isHolding, jobs: held.jobs, onlyHere: held.onlyHere)
+            json: HoldingBody(
+                holding: isHolding,
+                jobs: held.jobs,
+                onlyHere: held.withoutOtherHolder
+            )
         )
     }
 

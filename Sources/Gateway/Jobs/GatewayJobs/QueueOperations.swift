@@ -13,7 +13,10 @@ extension QueueClient {
     /// How long one purge works; its result says if there is more.
     package static let purgeTime: Duration = .seconds(10)
 
-    /// See `SettingsChange.leastRevision`.
+    /// How many other changes of the same settings one may meet.
+    private static let revisionAttempts: Int = 100
+
+    /// See `SettingsChange.revision`.
     package static var nextRevision: UInt64 { UInt64(max(0, WallClock.microseconds / 1_000)) }
 
     package var localName: String { access.roster.localName }
@@ -67,12 +70,19 @@ extension QueueClient {
         async throws(Problem) -> (values: QueueSettings?, copies: Int)
     {
         if change != nil { try requireUpgrade() }
-        switch try await ask(QueueRequest(.settings(change), in: queue)) {
-        case (.settings(let values, let copies), _): return (values, copies)
-        case (.refused(let refusal, let limit), let member):
-            throw .refusal(refusal, limit: limit, of: queue, at: member)
-        case (_, let member): throw .holderUnavailable([member])
+        var change: SettingsChange? = change
+        for _ in 0..<Self.revisionAttempts {
+            switch try await ask(QueueRequest(.settings(change), in: queue)) {
+            case (.settings(let values, let copies), _): return (values, copies)
+            // Another node's clock is ahead, or its change has come in between.
+            case (.superseded(let revision), _):
+                change?.revision = max(revision + 1, Self.nextRevision)
+            case (.refused(let refusal, let limit), let member):
+                throw .refusal(refusal, limit: limit, of: queue, at: member)
+            case (_, let member): throw .holderUnavailable([member])
+            }
         }
+        throw .holderUnavailable([])
     }
 
     package func count() async throws(Problem) -> QueuesBody {
@@ -92,32 +102,58 @@ extension QueueClient {
         let view = try view()
         let start = ContinuousClock.now
         var body = PurgedJobsBody(queue: queue)
-        var notKnown = Set<String>(view.absent)
+        var cutoffs: [String: JobPurge.Cutoff] = await FanOut.answers(of: view.present) { [self] in
+            await cutoff(at: $0, for: queue, since: start)
+        }.compactMapValues(\.self)
         // First each member deletes and counts its own jobs, and then the copies that it still has.
-        for includesCopies in [false, true] {
-            var purge = JobPurge(states, age: .now - start, includesCopies: includesCopies)
-            let members: [String] = view.present.filter { !notKnown.contains($0) }
-            let replies = await census.ask(
-                members,
-                QueueRequest(.purge(purge), in: queue),
-                within: QueueBudget.request
-            )
-            for member in members {
-                var reply: QueueReply? = replies[member]
-                while case .purged(let count, let next) = reply {
-                    body.deleted += count
-                    body.more = body.more || next != nil && .now - start >= Self.purgeTime
-                    guard next != nil, !body.more else { break }
-                    purge.age = .now - start
-                    purge.after = next
-                    reply = await calls.ask(member, QueueRequest(.purge(purge), in: queue))
-                }
-                if case .purged = reply { continue }
-                notKnown.insert(member)
+        for includesCopies in [false, true] where !body.more {
+            await FanOut.ask(cutoffs) { [self] member, cutoff in
+                let steps = JobPurge(states, upTo: cutoff, includesCopies: includesCopies)
+                return await purge(steps, in: queue, at: member, until: start + Self.purgeTime)
+            } take: { asked, result in
+                body.deleted += result.deleted
+                body.more = body.more || result.hasMore == true
+                if result.hasMore == nil { cutoffs[asked.0] = nil }
             }
-            if body.more { break }
         }
-        body.notKnown = notKnown.sorted()
+        body.notKnown = (view.absent + view.present.filter { cutoffs[$0] == nil }).sorted()
         return body
+    }
+
+    /// The start of a purge on a member's clock; `nil` if the member does not answer.
+    ///
+    /// The answer is late by the time that the call took to get there, so a slow call is made anew.
+    private func cutoff(at member: String, for queue: String, since start: ContinuousClock.Instant)
+        async -> JobPurge.Cutoff?
+    {
+        var cutoff: JobPurge.Cutoff?
+        for _ in 0..<2 {
+            let sent = ContinuousClock.now
+            let request = QueueRequest(.cutoff(age: sent - start), in: queue)
+            let replies = await census.ask([member], request, within: QueueBudget.request)
+            guard case .cutoff(let told) = replies[member] else { return nil }
+            cutoff = told
+            if .now - sent < .milliseconds(50) { break }
+        }
+        return cutoff
+    }
+
+    /// Purges one member, page by page; `hasMore` is `nil` if the member stops answering.
+    private func purge(
+        _ first: JobPurge,
+        in queue: String,
+        at member: String,
+        until end: ContinuousClock.Instant
+    ) async -> (deleted: Int, hasMore: Bool?) {
+        var step: JobPurge = first
+        var deleted: Int = 0
+        repeat {
+            let request = QueueRequest(.purge(step), in: queue)
+            let replies = await census.ask([member], request, within: QueueBudget.request)
+            guard case .purged(let count, let next) = replies[member] else { return (deleted, nil) }
+            deleted += count
+            step.after = next
+        } while step.after != nil && .now < end
+        return (deleted, step.after != nil)
     }
 }

@@ -24,7 +24,7 @@ struct SettingsRoute: Sendable {
         router.on(.delete, "/queues/{name}/settings", for: .operate, within: limit) {
             request async throws(Problem) in
             try await ask(
-                SettingsChange(nil, leastRevision: QueueClient.nextRevision),
+                SettingsChange(nil, revision: QueueClient.nextRevision),
                 for: request
             )
         }
@@ -77,7 +77,7 @@ struct SettingsRoute: Sendable {
                 try values.defaults.set(name, to: (try? value.string()) ?? "")
             }
         }
-        var change = SettingsChange(values, leastRevision: QueueClient.nextRevision)
+        var change = SettingsChange(values, revision: QueueClient.nextRevision)
         change.fields = fields
         return change
     }

@@ -142,7 +142,7 @@ struct QueueActions: Sendable {
                 let exists: Bool = try await client.settings(of: queue).values != nil
                 if deletes {
                     guard exists || deleted > 0 else { throw missing }
-                    let change = SettingsChange(nil, leastRevision: QueueClient.nextRevision)
+                    let change = SettingsChange(nil, revision: QueueClient.nextRevision)
                     _ = try await client.settings(of: queue, after: change)
                 }
                 return Response(doubt: Self.doubt(about: result.notKnown)) { _ in }

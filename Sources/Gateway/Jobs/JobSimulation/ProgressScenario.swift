@@ -100,7 +100,7 @@ struct ProgressScenario {
         entrances = [entrance]
         var settings = QueueSettings()
         settings.isPaused = true
-        var change = SettingsChange(settings, leastRevision: 1)
+        var change = SettingsChange(settings, revision: 1)
         change.fields = [.paused]
         ask(.settings(change), in: Self.paused, for: .prepare)
         ask(.add([job()], minCopies: 2), in: Self.paused, for: .prepare)

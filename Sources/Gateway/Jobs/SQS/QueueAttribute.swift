@@ -82,7 +82,7 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
     {
         var settings = QueueSettings()
         for (attribute, value) in values { settings[keyPath: attribute.place.1] = value }
-        var change = SettingsChange(settings, leastRevision: revision)
+        var change = SettingsChange(settings, revision: revision)
         change.fields = Set(values.keys.map(\.place.0))
         return change
     }

@@ -221,8 +221,8 @@ struct DrainQueuesCommand: NodeCommand {
         }
         guard onlyHere > 0 else { return .done }
         session.console.complain(
-            "no other member has \(quantity(onlyHere, "job")); keep this disk, and drain again "
-                + "when another member with --data-dir runs, or undo it with pingctl queues resume"
+            "no member that holds queues has \(quantity(onlyHere, "job")); keep this disk, and "
+                + "drain again when such a member runs, or undo it with pingctl queues resume"
         )
         return .partly
     }

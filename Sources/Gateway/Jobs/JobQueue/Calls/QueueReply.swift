@@ -45,6 +45,9 @@ package enum QueueReply: Equatable, Sendable {
     case purged(Int, next: JobPosition?)
     /// `copies` counts the disks that have a change, and is 0 without one.
     case settings(QueueSettings?, copies: Int)
+    case cutoff(JobPurge.Cutoff)
+    /// The settings were not changed, because they have this revision already.
+    case superseded(by: UInt64)
 
     package func bytes(in form: JobForm) -> [UInt8] {
         var writer = JobWriter(capacity: 256, form: form)
@@ -84,6 +87,12 @@ package enum QueueReply: Equatable, Sendable {
             writer.add(10)
             writer.add(optional: settings) { $0.add($1) }
             writer.add(copies)
+        case .cutoff(let cutoff):
+            writer.add(11)
+            writer.add(cutoff)
+        case .superseded(let revision):
+            writer.add(12)
+            writer.add(revision)
         }
         return writer.bytes
     }
@@ -164,6 +173,8 @@ extension JobReader {
         case 8: .jobs(list(atMost: limit) { $0.view() }, next: optional { $0.position() })
         case 9: .purged(count(), next: optional { $0.position() })
         case 10: .settings(optional { $0.settings() }, copies: count(atMost: 2))
+        case 11: .cutoff(cutoff())
+        case 12: .superseded(by: UInt64(count()))
         default: nil
         }
     }

@@ -48,6 +48,8 @@ package struct QueueRequest: Equatable, Sendable {
         case cancel([Job.ID])
         /// Makes delayed jobs due.
         case run([Job.ID])
+        /// Asks for the moment so long ago, for a purge.
+        case cutoff(age: Duration)
         case purge(JobPurge)
         /// Reads the queue's settings, or changes them.
         case settings(SettingsChange?)
@@ -69,7 +71,7 @@ package struct QueueRequest: Equatable, Sendable {
         switch action {
         case .add(let jobs, _): jobs.contains { !$0.content.encodedAttributes.isEmpty }
         case .release(_, _, let report): report.isFinal
-        case .list, .show, .cancel, .run, .purge, .settings: true
+        case .list, .show, .cancel, .run, .cutoff, .purge, .settings: true
         case .lease, .acknowledge, .extend, .giveBack, .listDead, .endDead, .count, .probe: false
         }
     }
@@ -77,7 +79,7 @@ package struct QueueRequest: Equatable, Sendable {
     /// Whether `Holder.read` answers the request.
     package var isReading: Bool {
         switch action {
-        case .count, .listDead, .list, .show, .probe: true
+        case .count, .listDead, .list, .show, .probe, .cutoff: true
         default: false
         }
     }
@@ -101,7 +103,8 @@ package struct QueueRequest: Equatable, Sendable {
             tokens.count * (JobTally.bytesOfJob + report.error.utf8.count)
         case .endDead(let ids, _), .cancel(let ids), .run(let ids): ids.count * JobTally.bytesOfJob
         case .purge: Self.jobLimit * JobTally.bytesOfJob
-        case .lease, .listDead, .count, .probe, .list, .show, .settings: JobTally.bytesOfJob
+        case .lease, .listDead, .count, .probe, .list, .show, .cutoff, .settings:
+            JobTally.bytesOfJob
         }
     }
 
@@ -174,6 +177,9 @@ extension JobWriter {
         case .settings(let change):
             add(15)
             add(optional: change) { $0.add($1) }
+        case .cutoff(let age):
+            add(16)
+            add(age)
         }
     }
 
@@ -195,24 +201,29 @@ extension JobWriter {
     private mutating func add(_ purge: JobPurge) {
         add(14)
         add(list: JobView.State.allCases.filter(purge.states.contains)) { $0.add($1) }
-        add(purge.age)
+        add(purge.cutoff)
         add(purge.includesCopies)
         add(optional: purge.after) { $0.add($1) }
     }
 
     private mutating func add(_ change: SettingsChange) {
         add(optional: change.values) { $0.add($1) }
-        add(change.leastRevision)
+        add(change.revision)
         for field in SettingsChange.Field.allCases { add(change.fields.contains(field)) }
     }
 
     mutating func add(_ state: JobView.State) { add(state.rawValue) }
+
+    mutating func add(_ cutoff: JobPurge.Cutoff) {
+        add(cutoff.run)
+        add(cutoff.time)
+    }
 }
 
 extension JobReader {
     fileprivate mutating func action() -> QueueRequest.Action? {
         let limit = QueueRequest.jobLimit
-        return switch count(atMost: form == .first ? 8 : 15) {
+        return switch count(atMost: form == .first ? 8 : 16) {
         case 0:
             .add(
                 list(atMost: QueueRequest.addLimit) { $0.newJob() },
@@ -234,7 +245,8 @@ extension JobReader {
         case 12: .cancel(ids())
         case 13: .run(ids())
         case 14: .purge(purge())
-        default: .settings(optional { $0.change() })
+        case 15: .settings(optional { $0.change() })
+        default: .cutoff(age: duration())
         }
     }
 
@@ -255,16 +267,18 @@ extension JobReader {
 
     private mutating func purge() -> JobPurge {
         let states: [JobView.State] = list(atMost: JobView.State.allCases.count) { $0.viewState() }
-        var purge = JobPurge(Set(states), age: duration(), includesCopies: flag())
+        var purge = JobPurge(Set(states), upTo: cutoff(), includesCopies: flag())
         purge.after = optional { $0.position() }
         return purge
     }
 
     private mutating func change() -> SettingsChange {
-        var change = SettingsChange(optional { $0.settings() }, leastRevision: UInt64(count()))
+        var change = SettingsChange(optional { $0.settings() }, revision: UInt64(count()))
         change.fields = Set(SettingsChange.Field.allCases.filter { _ in flag() })
         return change
     }
+
+    mutating func cutoff() -> JobPurge.Cutoff { .init(run: number(), time: time()) }
 
     mutating func viewState() -> JobView.State {
         JobView.State(rawValue: text()) ?? fail(with: .done)

@@ -92,6 +92,22 @@ package struct QueueMembers: Sendable {
             || late.contains { members[$0]?.holderState == .holding && !full.contains($0) }
     }
 
+    /// Whether a job needs no further copy: it is done, was handed over, or another replica has it.
+    func isCopied(_ record: JobRecord) -> Bool {
+        record.endedAt != nil
+            || record.copies.contains { $0.state != .lacking && !isAway($0.member) }
+    }
+
+    /// Whether both members that would hold the queue are expected back, and do not answer.
+    ///
+    /// The queue may then have settings that no other member knows.
+    func areHoldersMissing(of queue: String) -> Bool {
+        let expected: [String] = members.filter { !$1.isRetired && $1.holderState != .draining }
+            .keys.sorted()
+        let holders: [String] = Self.owners(2, of: queue, among: expected)
+        return holders.count == 2 && !holders.contains(where: answers)
+    }
+
     package func form(of name: String) -> JobForm { members[name]?.form ?? .second }
 
     /// The living members of 0.5.0, sorted.

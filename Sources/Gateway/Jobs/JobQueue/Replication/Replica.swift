@@ -124,7 +124,9 @@ struct Replica: Sendable {
             }
             replace(&record, by: job, at: now)
             // Otherwise members whose tombstones are gone would pass one around for ever.
-            if known == nil, record.endedAt != nil { record.copies = [] }
+            if known == nil, record.endedAt != nil, !isHandedOver(job, by: member) {
+                record.copies = []
+            }
         }
         if entry.content != nil { record.isDamaged = false }
         let isNewer = record.job.supersedes(job)
@@ -141,6 +143,12 @@ struct Replica: Sendable {
         try table.save(record, content: entry.content)
         if isNewer { return .newer(record.job.moved(from: now, to: .origin)) }
         return record.isDamaged ? .lacking : .stored
+    }
+
+    /// Whether a member that drains wants this one to tell the other replicas of a job's end.
+    private func isHandedOver(_ job: Job, by member: String) -> Bool {
+        job.state == .done && members.members[member]?.holderState == .draining
+            && members.holding.contains(name)
     }
 
     // MARK: Being the primary
@@ -184,7 +192,7 @@ struct Replica: Sendable {
     /// The holders become replicas first. Once they have the job, the first becomes the primary,
     /// and that one drops the other replicas.
     mutating func place(_ record: inout JobRecord, at now: Instant) {
-        guard record.endedAt == nil else { return placeKey(of: &record, at: now) }
+        guard record.endedAt == nil else { return placeTombstone(&record, at: now) }
         let replicas = record.job.replicas
         let queue = record.job.queue
         let holders =
@@ -224,19 +232,26 @@ struct Replica: Sendable {
         }
     }
 
-    /// Has the present holders remember the idempotency key of a finished job.
-    private mutating func placeKey(of record: inout JobRecord, at now: Instant) {
-        guard let end = record.keyEnd, end > now else { return }
+    /// Has the present holders keep a tombstone: for its idempotency key, or for an absent replica.
+    private mutating func placeTombstone(_ record: inout JobRecord, at now: Instant) {
+        let isOwed: Bool = isOwedByDrainedDisk(record)
+        guard isOwed || record.keyEnd.map({ $0 > now }) == true else { return }
         let holders = members.rank(record.job.queue)
         let missing = holders.filter { $0 != name && record[$0] == nil }
         guard !missing.isEmpty, let server = holders.first(where: members.answers),
-            !awaitsRestart(record, server: server, at: now)
+            isOwed || !awaitsRestart(record, server: server, at: now)
         else { return }
         // No tombstone replaces another, so each member may have a list of its own.
         record.job.replicas = Set(record.job.replicas + missing).sorted()
         for member in missing {
             record[member] = JobRecord.Copy(of: member, .behind, ownRun: epoch)
         }
+    }
+
+    /// Whether a replica would run a finished job on its return, if this disk were gone by then.
+    private func isOwedByDrainedDisk(_ record: JobRecord) -> Bool {
+        record.job.state == .done && members.members[name]?.holderState == .draining
+            && record.copies.contains { $0.state != .current && !members.answers($0.member) }
     }
 
     /// Whether a replica that has the job may be back soon, and workers do not need it.

@@ -263,8 +263,12 @@ package struct Holder: Sendable {
             deferred.append(asked)
             return nil
         }
+        guard known.settings != nil || !members.areHoldersMissing(of: queue) else { return .later }
         guard let next = change?.applied(to: known.settings) else {
             return .settings(known.settings?.values, copies: 0)
+        }
+        if let last = known.settings?.revision, last >= next.revision {
+            return .superseded(by: last)
         }
         if known.settings == nil, table.tally.settings.count >= Self.queueLimit {
             return .refused(.tooManyQueues, limit: Self.queueLimit)
@@ -300,7 +304,7 @@ package struct Holder: Sendable {
         for job in jobs {
             let record = try table.record(job.id)
             if record == nil { new.append(job) }
-            if record.map(isCopied) != true { uncopied.append(job.id) }
+            if record.map(members.isCopied) != true { uncopied.append(job.id) }
         }
         if !new.isEmpty {
             if minCopies > 1, !members.mayGetPartner(for: name, in: queue) {
@@ -319,12 +323,6 @@ package struct Holder: Sendable {
         let subject = WaitingSenders.Subject.jobs(isRepeated: new.count < jobs.count)
         senders.add(asked.ticket, of: subject, in: queue, awaiting: uncopied, at: now)
         return nil
-    }
-
-    /// Whether a job needs no further copy: it is done, was handed over, or another replica has it.
-    private func isCopied(_ record: JobRecord) -> Bool {
-        record.endedAt != nil
-            || record.copies.contains { $0.state != .lacking && !members.isAway($0.member) }
     }
 
     private func refusal(of bytes: Int, in queue: String, _ tally: JobTally, diskRoom: Int)
@@ -382,6 +380,7 @@ package struct Holder: Sendable {
             )
         case .show(let id): return try requests.show(id, in: &table, at: now)
         case .probe: return .outcomes([])
+        case .cutoff(let age): return .cutoff(requests.cutoff(at: now - age))
         default: return .later
         }
     }

@@ -24,16 +24,22 @@ package struct JobView: Equatable, Sendable {
 
 /// One step of deleting the scheduled jobs of a queue.
 package struct JobPurge: Equatable, Sendable {
+    /// A moment on the clock of one run of one member.
+    package struct Cutoff: Equatable, Sendable {
+        let run: UInt64
+        let time: Instant
+    }
+
     package let states: Set<JobView.State>
-    /// How long the purge has lasted; younger jobs stay.
-    package var age: Duration
+    /// Later jobs stay; the member has named it, so that a call which arrives late spares them too.
+    package let cutoff: Cutoff
     /// Whether the member also deletes the jobs that another one answers for, without counting.
     package let includesCopies: Bool
     package var after: JobPosition?
 
-    package init(_ states: Set<JobView.State>, age: Duration, includesCopies: Bool) {
+    package init(_ states: Set<JobView.State>, upTo cutoff: Cutoff, includesCopies: Bool) {
         self.states = states
-        self.age = age
+        self.cutoff = cutoff
         self.includesCopies = includesCopies
     }
 }
@@ -180,12 +186,15 @@ extension JobRequests {
         return outcome ?? .outdated
     }
 
+    func cutoff(at time: Instant) -> JobPurge.Cutoff { .init(run: replica.run, time: time) }
+
     func purge<Table: JobTable>(
         _ purge: JobPurge,
         in queue: String,
         _ table: inout Table,
         at now: Instant
     ) throws(Table.Failure) -> QueueReply {
+        guard purge.cutoff.run == replica.run else { return .later }
         let range = Self.range(of: purge.states, after: purge.after, at: now)
         let limit: Int = QueueRequest.jobLimit
         let primaries: [String] = table.tally.primaries(in: queue)
@@ -193,7 +202,7 @@ extension JobRequests {
         var count = 0
         for record in page
         where purge.states.contains(record.job.shownState(at: now))
-            && record.job.history.added.map({ now - $0 >= purge.age }) ?? true
+            && record.job.history.added.map({ $0 <= purge.cutoff.time }) ?? true
         {
             let isCounted = answers(for: record, at: now)
             guard isCounted || purge.includesCopies else { continue }

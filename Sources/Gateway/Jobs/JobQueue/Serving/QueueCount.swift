@@ -32,6 +32,8 @@ package struct JobHoldings: Equatable, Sendable {
     package var own: Int = 0
     /// The jobs that no other reachable member has.
     package var onlyHere: Int = 0
+    /// Those, and the jobs whose other copies are all on disks that are being drained too.
+    package var withoutOtherHolder: Int = 0
     /// See `JobExchange.isFlushed`.
     package var isFlushed: Bool = true
     /// Whether every record was looked at since the members last changed.
@@ -91,18 +93,25 @@ extension JobRequests {
             holdings.jobs += group.jobs
             holdings.own += group.primary == replica.name ? group.jobs : 0
             holdings.onlyHere += isOnlyHere(group) ? group.jobs : 0
+            let isHeld: Bool = confirmedPartners(of: group).contains { $0.holderState != .draining }
+            holdings.withoutOtherHolder += isHeld ? 0 : group.jobs
         }
         return holdings
+    }
+
+    private func isOnlyHere(_ group: JobTally.Group) -> Bool {
+        confirmedPartners(of: group).isEmpty
     }
 
     /// A partner that has restarted may have another disk, so its copy counts again only once it
     /// has confirmed it.
     ///
     /// The copy at a forgotten member does not count either.
-    private func isOnlyHere(_ group: JobTally.Group) -> Bool {
-        reachablePartners(of: group).allSatisfy { partner in
-            guard let member = replica.members.members[partner.member] else { return true }
-            return partner.run.map { $0 < member.run } == true
+    private func confirmedPartners(of group: JobTally.Group) -> [QueueMember] {
+        reachablePartners(of: group).compactMap { partner in
+            replica.members.members[partner.member].flatMap { member in
+                partner.run.map { $0 < member.run } == true ? nil : member
+            }
         }
     }
 

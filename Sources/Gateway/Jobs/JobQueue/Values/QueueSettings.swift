@@ -87,15 +87,16 @@ package struct SettingsChange: Equatable, Sendable {
     /// What is taken from `values`.
     package var fields: Set<Field> = []
     /// The time of day in milliseconds, so that the change also beats revisions that are not known.
-    package let leastRevision: UInt64
+    ///
+    /// A holder never raises it: a call that has hung in a link would then undo a later change.
+    package var revision: UInt64
 
-    package init(_ values: QueueSettings?, leastRevision: UInt64) {
+    package init(_ values: QueueSettings?, revision: UInt64) {
         self.values = values
-        self.leastRevision = leastRevision
+        self.revision = revision
     }
 
     func applied(to former: StoredSettings?) -> StoredSettings {
-        let revision: UInt64 = max(leastRevision, (former?.revision ?? 0) + 1)
         guard let values else { return StoredSettings(nil, revision: revision) }
         var next: QueueSettings = former?.values ?? QueueSettings()
         for field in fields {
