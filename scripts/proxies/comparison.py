@@ -19,6 +19,9 @@ REASONS: dict[str, Callable[[Exchange, str, Any, Any], bool]] = {
     "an idempotent request is repeated once if its connection closes without a response":
         lambda plan, side, own, theirs: side == "application" and plan.breaks == "before-head"
         and own[:1] == theirs,
+    "a body that ends with a reset in place of a close is not passed off as whole":
+        lambda plan, side, own, theirs: side == "client" and plan.breaks == "resets"
+        and plan.framing == "close" and (own[1], theirs[1]) == ("broken", "wrong"),
 }
 
 

@@ -177,9 +177,21 @@ def stop(application: Application, fronts: Fronts) -> None:
     assert fronts.processes["stopping"].wait(30) == 0
 
 
+def early_response(_: Application, __: Fronts) -> None:
+    """A body may still be sent after its response; the reset comes only to one that goes on."""
+    client = Http2Client(PORT)
+    ending, endless = (client.begin("/", method="POST", has_body=True, host="unknown.test")
+                       for _ in range(2))
+    client.h2.send_data(ending, b"late", end_stream=True)
+    while client.streams[endless].reset is None:
+        client.read()
+    assert (client.streams[endless].status, client.streams[endless].reset) == (404, 0)
+    assert (client.streams[ending].status, client.streams[ending].reset) == (404, None)
+
+
 SCENARIOS: tuple[Callable[[Application, Fronts], None], ...] = (
     malformed_requests, wrong_lengths, large_heads, resets, floods, stalled_streams,
-    streams_of_an_address, stop)
+    streams_of_an_address, early_response, stop)
 
 
 def peak_memory(fronts: Fronts) -> int:

@@ -235,8 +235,7 @@ final class FrameObserver {
             guard frame.has(NGHTTP2_FLAG_END_STREAM),
                 nghttp2_session_get_stream_remote_close(session, id) == 0
             else { return }
-            // The response is complete, so the rest of the body is not needed (RFC 9113 §8.1).
-            nghttp2_submit_rst_stream(session, 0, id, NGHTTP2_NO_ERROR.rawValue)
+            events.append(.answeredEarly(id))
         case NGHTTP2_RST_STREAM:
             let isProvoked: Bool =
                 frame.rst_stream.error_code != NGHTTP2_NO_ERROR.rawValue

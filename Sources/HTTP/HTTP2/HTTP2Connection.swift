@@ -19,25 +19,27 @@ package final class HTTP2Connection {
         case end(StreamID, trailers: HeaderFields)
         /// This much of a response's content has gone into frames.
         case sent(StreamID, Int)
+        /// The response is complete, and the client is still sending its body.
+        case answeredEarly(StreamID)
         /// The last event of a stream; `isCancelled` if the client has reset it.
         case closed(StreamID, isCancelled: Bool)
         case fault(HTTP2Fault)
     }
 
-    private enum Goodbye {
-        /// Can go to announced, said.
-        case unsaid
-        /// The client was told to begin no stream; can go to said.
+    private enum Goaway {
+        /// Can go to announced, sent.
+        case unsent
+        /// The client was told to begin no stream; can go to sent.
         case announced
         /// The client knows the last stream.
-        case said
+        case sent
     }
 
     private let session: OpaquePointer
     private let observer: FrameObserver
     /// What `receive` has not read yet; `nil` unless it has paused.
     private var unread: [UInt8]?
-    private var goodbye: Goodbye = .unsaid
+    private var goaway: Goaway = .unsent
     /// Whether libnghttp2 must read no more, and the connection ends with its GOAWAY.
     private var hasFailed: Bool = false
 
@@ -101,7 +103,7 @@ package final class HTTP2Connection {
         if nghttp2_session_get_outbound_queue_size(session) > HTTP2Limits.queuedFrames {
             terminate(.flood)
         }
-        if observer.isPingAnswered, goodbye == .announced { sayGoodbye() }
+        if observer.isPingAnswered, goaway == .announced { sendLastGoaway() }
     }
 
     /// Appends frames until `output` has `limit` bytes, or none is ready.
@@ -183,17 +185,17 @@ package final class HTTP2Connection {
 
     /// Tells the client to begin no further stream, and accepts those on their way (RFC 9113 §6.8).
     ///
-    /// The answer to a ping shows that a round trip has passed; `sayGoodbye` then follows.
-    package func announceGoodbye() {
-        guard goodbye == .unsaid else { return }
-        goodbye = .announced
+    /// The answer to a ping shows that a round trip has passed; `sendLastGoaway` then follows.
+    package func announceGoaway() {
+        guard goaway == .unsent else { return }
+        goaway = .announced
         nghttp2_submit_shutdown_notice(session)
         observer.pingsAfterGoaway = true
     }
 
     /// Names the last stream; the connection is over once the streams up to it have ended.
-    package func sayGoodbye() {
-        guard exchange(&goodbye, with: .said) != .said else { return }
+    package func sendLastGoaway() {
+        guard exchange(&goaway, with: .sent) != .sent else { return }
         nghttp2_submit_goaway(
             session,
             0,

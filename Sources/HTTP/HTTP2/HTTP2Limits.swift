@@ -33,6 +33,8 @@ package enum HTTP2Fault: String, Sendable {
 
 /// Why the server resets one stream (RFC 9113 §7).
 package enum StreamReset: UInt32, Sendable {
+    /// The response is complete, so the rest of the body is not needed.
+    case unneeded = 0
     case malformed = 0x1
     /// The request was not begun, so the client may send it again.
     case refused = 0x7

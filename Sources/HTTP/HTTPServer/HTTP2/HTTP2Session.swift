@@ -31,6 +31,10 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     private static let roundTripLimit: Duration = .seconds(2)
     /// The same, and the time to linger, while the server ends.
     private static let lastTime: Duration = .milliseconds(500)
+    /// How long the rest of a body is dropped after its response, before the stream is reset.
+    ///
+    /// RFC 9113 §8.1 allows a reset at once, but curl 7.88 then loses the response.
+    private static let discardTime: Duration = .seconds(1)
 
     let socket: ClientSocket
     let server: ServerLoop
@@ -41,6 +45,8 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     var heldBytes: Int = 0
     private(set) var isNew: Bool = true
     private var streams: [StreamID: HTTP2Stream] = [:]
+    /// The streams whose body is being dropped, with the time of their reset.
+    private var discarded: [StreamID: Instant] = [:]
     private let permits = StreamPermit.Count()
     private var phase: Phase = .serving
     private var output: [UInt8] = []
@@ -106,7 +112,11 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
             case .content(let id, let content): streams[id]?.receive(content)
             case .end(let id, let trailers): streams[id]?.receive(trailers: trailers)
             case .sent(let id, let count): streams[id]?.noteSent(count)
+            case .answeredEarly(let id):
+                discarded[id] = now + Self.discardTime
+                connection.setWindow(of: id, to: HTTP2Limits.sharedWindow)
             case .closed(let id, let isCancelled):
+                if !discarded.isEmpty { discarded[id] = nil }
                 streams.removeValue(forKey: id)?.close(isCancelled ? .cancelled : .malformed)
                 lastStream = now
             case .fault(let fault):
@@ -265,6 +275,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         guard !connection.isPaused else { return now }
         var next: Instant = output.isEmpty ? .distantFuture : lastWrite + limits.writeStall
         if let start = connection.blockStart { next = min(next, start + limits.headTime) }
+        if let end = discarded.values.min() { next = min(next, end) }
         switch phase {
         case .leaving(let end), .lingering(let end): next = min(next, end)
         case .serving, .finishing, .closed:
@@ -290,12 +301,16 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
             server.counters.count { $0.timeouts += 1 }
             return close(.stalled)
         }
+        for (id, end) in discarded where end <= now {
+            discarded[id] = nil
+            connection.reset(id, .unneeded)
+        }
         let isIdle: Bool = streams.isEmpty && lastStream + limits.idle <= now
         switch phase {
         case .serving where isIdle:
             server.counters.count { $0.idleTimeouts += 1 }
-            announceGoodbye()
-        case .leaving(let end) where end <= now: sayGoodbye()
+            announceGoaway()
+        case .leaving(let end) where end <= now: sendLastGoaway()
         case .finishing where isIdle: return close(.stalled)
         case .lingering(let end) where end <= now: return close(.closed)
         default: break
@@ -317,24 +332,24 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         scheduleEndOfTurn()
     }
 
-    func closeAfterResponse() { if !isNew { announceGoodbye() } }
+    func closeAfterResponse() { if !isNew { announceGoaway() } }
 
-    private func announceGoodbye() {
+    private func announceGoaway() {
         guard case .serving = phase else { return }
         phase = .leaving(now + Self.roundTripLimit)
-        connection.announceGoodbye()
+        connection.announceGoaway()
         scheduleEndOfTurn()
     }
 
-    private func sayGoodbye() {
+    private func sendLastGoaway() {
         phase = .finishing
         lastStream = now
-        connection.sayGoodbye()
+        connection.sendLastGoaway()
     }
 
     func finish(mayBegin: Bool) {
         guard !mayBegin else { return closeAfterResponse() }
-        announceGoodbye()
+        announceGoaway()
         switch phase {
         case .leaving(let end): phase = .leaving(min(end, now + Self.lastTime))
         case .lingering(let end): phase = .lingering(min(end, now + Self.lastTime))
