@@ -148,7 +148,11 @@ import Testing
             )
         }
         #expect(try visit("GET /admin/logo").status == 200)
-        #expect(try visit("GET /", Self.login).body.contains("Authorization"))
+        for path in ["/", "/admin/logo"] {
+            #expect(try !visit("GET \(path)", Self.login).body.contains("Authorization"))
+            // The application's own login, of a user whom the file does not have.
+            #expect(try visit("GET \(path)", "Authorization: Basic Ym9iOng=").body.contains("Ym9i"))
+        }
         for path in ["/ADMIN", "//admin", "/%61dmin", "/admin;x", "/admin/logo/../x"] {
             #expect(try visit("GET \(path)").status == 400, "\(path)")
         }
@@ -177,6 +181,43 @@ import Testing
         try logged(#""clientEnd":"excluded""#)
         streams[0].endSending()
         try logged(#""clientEnd":"closed""#)
+    }
+
+    @Test func `each password file of a host has its own realm`() throws {
+        let (one, other) = (try TemporaryFile(Self.user), try TemporaryFile("x" + Self.user))
+        _ = try gateway(
+            TemporaryFile(
+                """
+                site:
+                  shop.test/a: {password-file: \(one.path)}
+                  shop.test/b: {password-file: \(other.path)}
+                  shop.test/c: {password-file: \(one.path)}
+                """
+            )
+        )
+        let realms = try ["a", "b", "c"].map { try visit("GET /\($0)").fields["www-authenticate"] }
+        #expect(realms[0] == realms[2] && realms[0] != realms[1])
+    }
+
+    @Test(.whenAsked) func `a short timeout lets an upload pause`() throws {
+        _ = try gateway(TemporaryFile("site: {shop.test: {timeout: 500ms}}"))
+        let client = try TestConnection(
+            address,
+            request: "POST /hang",
+            fields: ["Content-Length: 2"],
+            host: "shop.test"
+        )
+        try client.send("a")
+        // The stalled request to the same site ends only after the timeout and its margin.
+        let stalled = try TestConnection(
+            address,
+            request: "POST /git",
+            fields: ["Content-Length: 2", "Upload-Offset: 0"],
+            host: "shop.test"
+        )
+        _ = try stalled.response()
+        try client.send("b")
+        #expect(try client.response().status == 504)
     }
 
     @Test func `text is compressed, and a stream is not held back`() throws {

@@ -92,7 +92,11 @@ final class GzipResponse: StreamedListener, StreamedClient {
         case .write(let content) where encoder != nil:
             backlog.append(content)
             GzipQueue.of(loop).add(self)
-        case .end where encoder != nil, .fail where encoder != nil:
+        case .end(var trailers) where encoder != nil:
+            trailers.removeAll(like: GzipWish.ofPlainContent)
+            ending = .end(trailers: trailers)
+            GzipQueue.of(loop).add(self)
+        case .fail where encoder != nil:
             ending = action
             GzipQueue.of(loop).add(self)
         default: client?.perform(action)

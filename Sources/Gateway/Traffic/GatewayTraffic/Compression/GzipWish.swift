@@ -15,7 +15,7 @@ struct GzipWish {
         "image/x-icon",
     ]
     /// What describes the bytes of the application's content.
-    private static let ofPlainContent: FieldNames = [
+    static let ofPlainContent: FieldNames = [
         "accept-ranges", "content-digest", "content-md5", "digest", "repr-digest",
     ]
 

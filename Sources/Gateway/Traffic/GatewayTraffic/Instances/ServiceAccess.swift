@@ -8,7 +8,7 @@ import ServiceRouting
 /// Decides which members may reach each application of this node (`--service-allow`).
 ///
 /// A rule protects the application, not only its name. It also binds `--upstream` and other
-/// services at the same address, except those to which the settings give both address and rule.
+/// services at the same address. Only a service from the settings with its own rule is exempt.
 struct ServiceAccess: Equatable, Sendable {
     let rules: [ServiceName: MemberRule]
     /// The services whose rules bind an application beside that of its own name.

@@ -16,7 +16,7 @@ final class PasswordGate: Sendable {
         case busy
 
         /// The response in place of the application's; `nil` for the right password.
-        var refusal: (response: Response, error: String)? {
+        func refusal(in realm: String) -> (response: Response, error: String)? {
             switch self {
             case .right: return nil
             case .busy: return (.bare(.serviceUnavailable), "overloaded")
@@ -24,7 +24,7 @@ final class PasswordGate: Sendable {
                 var response: Response = .bare(.unauthorized)
                 response.fields.append(
                     "WWW-Authenticate",
-                    #"Basic realm="Restricted", charset="UTF-8""#
+                    #"Basic realm="\#(realm)", charset="UTF-8""#
                 )
                 return (response, "unauthorized")
             case .limited:
@@ -58,11 +58,11 @@ final class PasswordGate: Sendable {
     private let state = Mutex(State())
     private let thread = LazyThread(name: "passwords")
 
-    /// Whether these fields have a password that was found right, and is still in the file.
-    func knows(_ fields: HeaderFields, in file: PasswordFile) -> Bool {
+    /// Whether these fields have a password of the present file that is right, or is being checked.
+    func mayBeRight(_ fields: HeaderFields, in file: PasswordFile) -> Bool {
         guard let credentials = Credentials(fields) else { return false }
         let guess = Guess(credentials: credentials, hash: file.hash(of: credentials.user))
-        return state.withLock { $0.right.contains(guess) }
+        return state.withLock { $0.right.contains(guess) || $0.waiting[guess] != nil }
     }
 
     /// Returns the verdict; `nil` if `later` will get it, on another thread.

@@ -154,7 +154,7 @@ package final class PublicRoute: Sendable {
             PublicFrontend.address(of: $0, head.fields, trusting: rules.settings.proxies)
         }
         return route.policy.allows(visitor)
-            && route.policy.passwords.map { passwords.knows(head.fields, in: $0) } != false
+            && route.policy.passwords.map { passwords.mayBeRight(head.fields, in: $0) } != false
     }
 
     private func serve(_ request: Request, _ client: StreamedExchange, _ redirect: SecureRedirect?)
@@ -202,7 +202,7 @@ package final class PublicRoute: Sendable {
             return proxy.serve(request, client, frontend: frontend, to: .service(service), for: key)
         }
         let own = SiteFrontend(frontend, of: request, at: host, route, rules.settings.pages)
-        return guarded(request, frontend, by: policy, rules.settings.proxies) { [proxy] in
+        return guarded(request, frontend, by: route, rules.settings.proxies) { [proxy] in
             proxy.serve(request, client, frontend: own, to: .service(service), for: key)
         }
     }
@@ -211,10 +211,11 @@ package final class PublicRoute: Sendable {
     private func guarded(
         _ request: Request,
         _ frontend: PublicFrontend,
-        by policy: SitePolicy,
+        by route: SiteRoute,
         _ proxies: TrustedProxies,
         serve: @escaping () -> StreamedReply
     ) -> StreamedReply {
+        let policy: SitePolicy = route.policy
         let visitor =
             policy.isGuarded
             ? PublicFrontend.address(of: request.client, request.fields, trusting: proxies) : nil
@@ -222,7 +223,7 @@ package final class PublicRoute: Sendable {
             return answer(request, frontend, .bare(.forbidden), error: "forbidden", policy)
         }
         func proceed(_ verdict: PasswordGate.Verdict) -> StreamedReply {
-            if let (response, error) = verdict.refusal {
+            if let (response, error) = verdict.refusal(in: route.realm) {
                 return answer(request, frontend, response, error: error, policy)
             }
             guard case .bytes(let count) = request.length, count > policy.maxBody else {

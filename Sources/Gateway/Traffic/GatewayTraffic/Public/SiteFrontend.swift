@@ -15,6 +15,7 @@ struct SiteFrontend: Frontend {
     private let base: PublicFrontend
     private let host: String
     private let own: SitePolicy
+    private let hostPasswords: [PasswordFile]
     private let pages: ErrorPages
     private let cookie: StickyCookie?
     private let affinity: Affinity?
@@ -30,6 +31,7 @@ struct SiteFrontend: Frontend {
         self.host = host
         self.pages = pages
         own = route.policy
+        hostPasswords = route.hostPasswords
         cookie = route.stickiness == .cookie ? route.key.map { StickyCookie(of: $0.service) } : nil
         if route.stickiness == .address {
             let named = base.forwardedClient.flatMap { SocketAddress(literal: $0, port: 0) }
@@ -45,12 +47,19 @@ struct SiteFrontend: Frontend {
     func head(of request: Request) throws(Problem) -> RequestFrame {
         var head: RequestFrame = try base.head(of: request)
         cookie?.remove(from: &head.fields)
-        // The application must not get the site's password.
-        if own.passwords != nil { head.fields.remove(.authorization) }
+        if own.passwords != nil || hasPasswordOfHost(head.fields) {
+            head.fields.remove(.authorization)
+        }
         if let timeout = own.timeout {
             head.fields.append(.pingdTimeout, "\(timeout.nanoseconds / 1_000_000)")
         }
         return head
+    }
+
+    /// After a login at `/admin`, a browser sends the password to all of `/` (RFC 7617 §2.2).
+    private func hasPasswordOfHost(_ fields: HeaderFields) -> Bool {
+        guard !hostPasswords.isEmpty, let user = Credentials(fields)?.user else { return false }
+        return hostPasswords.contains { $0.hash(of: user) != nil }
     }
 
     func key(of request: Request) -> Affinity? { affinity }

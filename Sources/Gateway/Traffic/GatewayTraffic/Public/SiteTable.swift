@@ -54,6 +54,10 @@ final class SiteRoute: Sendable {
     let service: ServiceRoute?
     let policy: SitePolicy
     let stickiness: Stickiness?
+    /// The password files of the whole host, whose passwords a browser may send to any path.
+    let hostPasswords: [PasswordFile]
+    /// Differs between the password files of a host, so that a browser keeps a login for each.
+    let realm: String
     /// Whether a `PublicFrontend` alone serves its requests.
     let isPlain: Bool
 
@@ -77,8 +81,19 @@ final class SiteRoute: Sendable {
         service = longest.map { route($0.service) }
         policy = SitePolicy.of(host, prefix, among: settings.rules)
         stickiness = longest.flatMap { settings.stickiness[$0.service] }
+        let guards: [(prefix: String, file: PasswordFile)] = settings.rules.compactMap {
+            place,
+            rule in
+            guard case let file?? = rule.passwords, place.covers(host: host) else { return nil }
+            return (place.prefix, file)
+        }
+        hostPasswords = guards.map(\.file)
+        let first: String =
+            guards.filter { [policy] in $0.file == policy.passwords }.map(\.prefix).min() ?? ""
+        realm = first.isEmpty ? "Restricted" : "Restricted " + first.filter { !#""\"#.contains($0) }
         isPlain =
             stickiness == nil && policy === SitePolicy.standard && settings.pages.byHost.isEmpty
+            && guards.isEmpty
     }
 }
 
