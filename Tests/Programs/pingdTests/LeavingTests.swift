@@ -35,6 +35,22 @@ import Testing
         #expect(try program.waitForExit() == 0)
     }
 
+    @Test func `a node that was down during a leave learns of it`() throws {
+        let first = try NodeProcess("first", ["--profile", "local"])
+        let joining = ["--profile", "local", "--join", first.address]
+        let keeping = joining + ["--data-dir", try Temporary.folder().path]
+        let leaving = try NodeProcess("leaving", joining)
+        let down = try NodeProcess("down", keeping)
+        for node in [first, leaving, down] { try node.wait(forMembers: 3) }
+        down.program.send(signal: SIGTERM)
+        #expect(try down.program.waitForExit() == 0)
+        _ = try leaving.ask("POST /leave")
+        #expect(try leaving.program.waitForExit() == 0)
+        try eventually { try first.ask("GET /members?state=left").body.contains("leaving") }
+        let back = try NodeProcess("down", keeping)
+        try eventually { try back.ask("GET /members?state=left").body.contains(#""leaving""#) }
+    }
+
     @Test func `a signal during the start ends the program as asked`() async throws {
         let configuration = try Settings.read([
             "--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0",

@@ -54,6 +54,20 @@ package struct FormerMembers: Sendable {
         let endedAt: Int64
     }
 
+    /// The end of a member, as another one tells it.
+    struct Told {
+        let member: Member
+        let cause: String?
+        /// Whether the tags are those of its end, as in another node's roster.
+        let hasLastTags: Bool
+
+        init(_ member: Member, causes: [String: String]?) {
+            self.member = member
+            cause = causes?[member.name]
+            hasLastTags = causes != nil
+        }
+    }
+
     private(set) var entries: [String: Entry] = [:]
     var retention: Retention
     /// The entries by their ending, the oldest first; some of the places are outdated.
@@ -82,20 +96,22 @@ package struct FormerMembers: Sendable {
     ///
     /// - `expected`: the member as it was before this node's restart, if it was not heard of since.
     /// - Returns: whether the entry has changed.
-    mutating func adopt(_ told: Member, cause: String?, expected: Member?, at now: ClockReading)
-        -> Bool
-    {
+    mutating func adopt(_ end: Told, expected: Member?, at now: ClockReading) -> Bool {
+        let told: Member = end.member
         guard !present.contains(told.name) else { return false }
         let known: Entry? = entries[told.name]
         guard told.state == .dead else {
             let isUnseen: Bool =
                 known?.ending == .died
                 && (known?.member.address == "" || known?.cause == MemberCause.notReturned.rawValue)
+            guard let former = expected ?? (isUnseen ? known?.member : nil) else { return false }
             // The tags that a pingd node had before its leave may still announce jobs and services.
-            guard let former = expected ?? (isUnseen ? known?.member : nil), !former.hasLanes else {
+            guard !former.hasLanes || end.hasLastTags && told.incarnation >= former.incarnation
+            else {
                 return false
             }
-            insert(Entry(former.ended(.left, since: now.wall), cause: nil, .left, at: now.steady))
+            let left: Member = former.hasLanes ? told : former.ended(.left, since: now.wall)
+            insert(Entry(left, cause: nil, .left, at: now.steady))
             return true
         }
         let isLater: Bool =
@@ -105,7 +121,7 @@ package struct FormerMembers: Sendable {
             } ?? (entries.count < Self.limit)
         guard isLater, expected == nil else { return false }
         let passed: Int64 = max(0, now.wall - told.sinceUnixMilliseconds)
-        insert(Entry(told, cause: cause, .died, at: now.steady - passed))
+        insert(Entry(told, cause: end.cause, .died, at: now.steady - passed))
         return true
     }
 

@@ -167,14 +167,16 @@ package final class MemberHistory: Sendable {
     }
 
     /// Lists members whose end only others have seen; call this on the gossip thread.
-    package func adopt(_ members: [Member], causes: [String: String] = [:]) {
+    ///
+    /// `causes` are given if the members come from another node's roster, with their last tags.
+    package func adopt(_ members: [Member], causes: [String: String]? = nil) {
         let now = clock()
         state.withLock { state in
             for member in members {
                 let name = member.name
                 let expected = state.unheard.contains(name) ? state.living[name] : nil
-                guard state.former.adopt(member, cause: causes[name], expected: expected, at: now)
-                else { continue }
+                let told = FormerMembers.Told(member, causes: causes)
+                guard state.former.adopt(told, expected: expected, at: now) else { continue }
                 state.unheard.remove(name)
                 state.living[name] = nil
                 state.changes += 1

@@ -7,7 +7,7 @@ import LinkDiagnosis
 import Memberlist
 import Synchronization
 
-/// Asks another pingd node, once after the join, for the members that died before.
+/// Asks another pingd node, once after the join, for the members that died or left before.
 ///
 /// Gossip forgets a dead member after half a minute, and only the nodes' rosters keep it.
 package final class EarlierDeaths: Sendable {
@@ -40,32 +40,35 @@ package final class EarlierDeaths: Sendable {
     }
 
     private func ask(_ witnesses: [String]) async {
-        let target = Array("/members?state=dead".utf8)
+        let target = Array("/members?state=dead,left".utf8)
         for name in witnesses {
             let reply = try? await access.call(.read, of: name, body: target, within: Self.timeout)
             guard let answer = reply.flatMap({ RemoteAnswer($0) }),
                 let list = try? JSONDecoder().decode(MembersBody.self, from: Data(answer.body))
             else { continue }
-            let dead = list.members.prefix(FormerMembers.limit).filter {
-                $0.state == Member.State.dead.rawValue && !access.roster.isLocal($0.name)
+            let ended = list.members.prefix(FormerMembers.limit).filter {
+                !access.roster.isLocal($0.name)
             }
-            let members: [Member] = dead.compactMap(member)
-            let causes: [String: String] = dead.reduce(into: [:]) {
+            let members: [Member] = ended.compactMap(member)
+            let causes: [String: String] = ended.reduce(into: [:]) {
                 $0[$1.name] = $1.cause.flatMap(MemberCause.init)?.rawValue
             }
-            return access.node.perform { [history] in history.adopt(members, causes: causes) }
+            return access.node.perform { [history] in
+                history.adopt(members, causes: causes)
+            }
         }
     }
 
     private func member(_ body: MemberBody) -> Member? {
-        guard let metadata = Base64.decode(body.metaBase64), !body.name.isEmpty,
+        guard let state = [Member.State.dead, .left].first(where: { $0.rawValue == body.state }),
+            let metadata = Base64.decode(body.metaBase64), !body.name.isEmpty,
             body.name.utf8.count + body.address.utf8.count + metadata.count <= Self.memberBytes,
             let since = Timestamp.unixMilliseconds(rfc3339: body.since)
         else { return nil }
         return Member(
             name: body.name,
             address: body.address,
-            state: .dead,
+            state: state,
             incarnation: body.incarnation,
             metadata: metadata,
             protocolVersions: Member.Versions(body.protocolVersions),
