@@ -41,7 +41,7 @@ enum PingctlError: Error, Equatable {
     case unrunnableCommand(String)
     /// The command of `pingctl run` could not listen at this address.
     case cannotListen(address: String, errno: Int32)
-    /// A header field that is needed for the node's own token.
+    /// `--header` names the field in which pingctl must send the node's token.
     case takenField(String)
     /// `--node` for a command whose requests no node hands on.
     case nodeOptionRefused

@@ -67,16 +67,20 @@ package struct SiteFacts: Sendable {
                     )
                 case .policy(let keys):
                     (
-                        "\(name) and \(other) differ in \(keys.inWords) for \(difference.site).",
+                        "\([name, other].sorted().inWords) differ in \(keys.inWords) for "
+                            + "\(difference.site).",
                         "site"
                     )
                 }
+            // Both gateways find a difference of rules, which must be one finding.
+            let member: String =
+                if case .policy = difference.kind { min(name, other) } else { name }
             return FindingBody(
                 .sitesDiffer,
-                of: name,
+                of: member,
                 about: difference.site,
                 summary,
-                advice: "Give both gateways the same \(setting), and reload them."
+                advice: "Give both gateways the same setting \(setting), and reload them."
             )
         }
     }

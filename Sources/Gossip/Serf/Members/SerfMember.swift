@@ -10,7 +10,7 @@ package struct SerfMember: Equatable, Sendable {
     package internal(set) var status: SerfStatus
     /// The Lamport time of the last intent that was believed.
     package internal(set) var statusTime: UInt64
-    /// When memberlist reported the end; `nil` while the member is alive or leaving.
+    /// When memberlist reported the member as dead or left; `nil` while it is alive or leaving.
     package internal(set) var endedAt: Instant?
     /// Whether to forget the member as soon as it is gone.
     package internal(set) var isPruned = false

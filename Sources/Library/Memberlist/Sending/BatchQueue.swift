@@ -321,7 +321,7 @@ final class BatchQueue {
         }
         if failure == .stopped { failOnLane(from: sentOnLane) }
         incomplete = 0
-        // A stream ends by itself at the same deadline, and with the node.
+        // The stream needs no cancel: it has the batch's deadline, and ends when the node stops.
         if case .sendingAlone = activity { incomplete = 1 }
         reportIfDone()
     }

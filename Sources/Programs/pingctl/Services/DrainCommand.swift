@@ -178,7 +178,8 @@ struct RetireServiceCommand: NodeCommand {
         session.show(answer.bytes) { answer.body.retired ? "\(name) is retired\n" : "" }
         guard !answer.body.retired else { return .done }
         session.console.complain(
-            "this node has lost no instance of \(name); pingctl status names the node that has"
+            "this node misses no instance of \(name); stop or remove its instances first, and ask "
+                + "the node that pingctl status then names"
         )
         return .no
     }

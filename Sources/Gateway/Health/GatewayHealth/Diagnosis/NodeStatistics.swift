@@ -118,7 +118,7 @@ struct JournalUsage: Sendable {
 struct CountsByName: Sendable {
     var values: [String: UInt64] = [:]
 
-    /// 0 if the node lacks the part that counts this number.
+    /// 0 if the counted feature is off, as the outbox is without a journal.
     subscript(name: CountName) -> UInt64 { values[name.text] ?? 0 }
 
     @available(*, unavailable, message: "a misspelt name would read as 0; use a constant")

@@ -32,7 +32,7 @@ package struct BearerToken: Equatable, Sendable {
     /// Whether an `Authorization` field can carry the secret: only visible ASCII.
     package var isUsable: Bool { secret.allSatisfy { (0x21...0x7E).contains($0) } }
 
-    /// Whether these `Authorization` fields are exactly one that shows the secret.
+    /// Whether there is exactly one `Authorization` field, and it has the secret.
     func matches(_ fields: [String]) -> Bool { [self].shown(in: fields) != nil }
 
     /// Whether the request shows or changes the instances of one of `deployed`.
