@@ -154,6 +154,7 @@ extension RealPrograms {
         @Test func `a flood of openings gets no more than its share, and nothing for long`() throws
         {
             let nodes = try Self.start(isSealed: false, ghosts: 40)
+            let friend = try nodes.friend.counters()
             let before = try nodes.victim.counters()
             let warm = try #require(ProcessStatistics(of: nodes.victim.program))
             let counts = try Attacker.attack(nodes.victim, net: 104) { attacker in
@@ -169,8 +170,9 @@ extension RealPrograms {
             try Self.exchange(nodes, times: 1)
             try Self.expectFlat(nodes.victim, since: warm)
             try nodes.expectWork()
-            let friend = try nodes.friend.counters()
-            #expect(friend["lane-connections-opened"] == 1)
+            #expect(
+                try nodes.friend.counters().grown("lane-connections-opened", since: friend) == 0
+            )
         }
 
         /// Opens and says nothing more, then waits until the node has hung up on each.

@@ -23,6 +23,8 @@ extension RealPrograms {
             let folder = try Temporary.folder()
             try Self.transfer(8 << 20, through: one, folder)
             let warm = try [one, two].map { try #require(ProcessStatistics(of: $0.program)) }
+            // At first, both nodes may have dialled each other at the same time.
+            let opened = try [one, two].map { try $0.counters()["lane-connections-opened"] }
             try Self.transfer(Self.bytes, through: one, folder)
             for (node, before) in zip([one, two], warm) {
                 let after = try #require(ProcessStatistics(of: node.program))
@@ -31,9 +33,8 @@ extension RealPrograms {
                     grown < 16 * 1_024,
                     "\(node.name) from \(before.peakKiB) KiB by \(grown)"
                 )
-                let counters = try node.counters()
-                #expect(counters["lane-connections-opened"] == 1)
             }
+            #expect(try [one, two].map { try $0.counters()["lane-connections-opened"] } == opened)
         }
 
         /// Fetches so many bytes, and sends as many.
