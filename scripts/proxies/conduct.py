@@ -6,6 +6,7 @@ import re
 import signal
 import struct
 import threading
+import time
 import urllib.request
 from collections.abc import Callable
 from pathlib import Path
@@ -160,20 +161,20 @@ def stop(application: Application, fronts: Fronts) -> None:
     fronts.start_node("stopping", port, "--join", f"127.0.0.1:{PORT + 3}")
     target, _ = application.expect(Exchange(pauses=True))
     client = Http2Client(port)
-    for count in range(1_000):
-        if count == 3:
-            fronts.processes["stopping"].send_signal(signal.SIGTERM)
-        numbers = [client.begin(target) for _ in range(10)]
-        client.wait(numbers[0])
-        if client.goaways:
-            break
-        for number in numbers:
-            client.wait(number)
+    for number in [client.begin(target) for _ in range(10)]:
+        client.wait(number)
+    fronts.processes["stopping"].send_signal(signal.SIGTERM)
+    # These are on their way, as over a slow link, while no request is open at the node.
+    time.sleep(0.3)
+    for _ in range(10):
+        client.begin(target)
     while not client.is_closed:
         client.read()
     assert [error for _, error in client.goaways] == [0, 0], client.goaways
-    assert client.goaways[0][0] == 2 ** 31 - 1 and client.goaways[1][0] == max(client.streams)
-    assert all(stream.status == 200 and stream.is_whole for stream in client.streams.values())
+    assert client.goaways[0][0] == 2 ** 31 - 1
+    for number, stream in client.streams.items():
+        is_served = stream.status == 200 and stream.is_whole
+        assert is_served if number <= client.goaways[1][0] else not stream.status, (number, stream)
     assert fronts.processes["stopping"].wait(30) == 0
 
 

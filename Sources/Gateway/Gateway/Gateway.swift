@@ -214,8 +214,13 @@ package final class Gateway: Sendable {
         for server in servers { await server.turned() }
     }
 
-    /// Waits for the bodies of visitors' requests, which need the node to be a member.
+    /// Waits for visitors' last requests and their bodies, which need the node to be a member.
     package func finishUploads(until end: ContinuousClock.Instant) async {
+        await withDiscardingTaskGroup { group in
+            for server in listeners.filter({ $0.role == .visitors }).map(\.server) {
+                group.addTask { await server.finishArrivals(until: end) }
+            }
+        }
         await core.node?.requests.finishUploads(until: end)
     }
 

@@ -142,6 +142,16 @@ package final class Server: Sendable {
         for loop in loops { loop.post { $0.finish(grace: grace) } }
     }
 
+    /// Returns when no further request can begin after `beginShutdown`, or at `end`.
+    ///
+    /// An idle connection may send one for half a second, and the last GOAWAY takes as long again.
+    package func finishArrivals(until end: ContinuousClock.Instant) async {
+        let last: ContinuousClock.Instant = min(end, .now + .milliseconds(1_100))
+        while !loops.allSatisfy(\.hasEnded), .now < last, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(10))
+        }
+    }
+
     package var statistics: ServerStatistics {
         var statistics = context.counters.snapshot
         for loop in loops {

@@ -29,6 +29,8 @@ final class ServerMailbox: Sendable {
         remote.post { self.server(on: $0).map(job) }
     }
 
+    var hasEnded: Bool { ending.withLock(\.hasEnded) }
+
     /// Returns when the server has closed its sockets.
     func ended() async {
         await withCheckedContinuation { continuation in
