@@ -88,8 +88,11 @@ extension Station {
         two[1].state = .failing(.command)
         try back.announce(two)
         #expect(try next(1) == ["back/i1 failing"])
-        let status = try front.text("/status")
-        #expect(status.contains("check at back/i1.") && status.contains("redirect at back/i0."))
+        // A request may share a self-check that began before the change.
+        try eventually {
+            let status = try front.text("/status")
+            return status.contains("check at back/i1.") && status.contains("redirect at back/i0.")
+        }
         try back.announce([two[0]])
         #expect(try next(1) == ["back/i1 removed"])
     }
