@@ -127,7 +127,7 @@ private struct DNSWriter {
         case .text(let text): bytes += text
         case .address(let address): bytes += address
         case .zone:
-            // The zone stands for its server and its replica. No server copies it, so the serial
+            // The zone stands for its server and its contact. No server copies it, so the serial
             // number and the times of copies mean nothing (RFC 1035 §3.3.13).
             name(record.name)
             name(record.name)

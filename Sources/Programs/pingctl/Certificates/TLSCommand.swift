@@ -11,7 +11,7 @@ struct TLSCommand: ParsableCommand {
         name: "tls",
         abstract: "Makes TLS certificates for nodes and clients.",
         discussion: """
-            For clusters that have no CA (CA) yet. pingctl does not contact a \
+            For clusters that have no certificate authority (CA) yet. pingctl does not contact a \
             node.
 
             EXAMPLES

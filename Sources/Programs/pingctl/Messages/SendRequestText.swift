@@ -8,7 +8,7 @@ struct SendRequestText {
     var to: [String]
     /// Instead of names: the member that owns this key.
     var owner: String?
-    /// Instead of names: so many of the nearest members.
+    /// Instead of names: the number of nearest members that get the message.
     var near: Int?
     /// Instead of names: the members that have a healthy instance of this service.
     var service: String?
