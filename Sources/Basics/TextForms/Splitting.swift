@@ -60,6 +60,18 @@ extension StringProtocol {
     }
 }
 
+extension [UInt8] {
+    /// Compares this secret in constant time: the duration reveals only the candidate's length.
+    package func equalsInConstantTime(_ candidate: ArraySlice<UInt8>) -> Bool {
+        var difference: UInt8 = candidate.count == count ? 0 : 1
+        for index in indices {
+            let other: Int = candidate.startIndex + index
+            difference |= self[index] ^ (other < candidate.endIndex ? candidate[other] : 0)
+        }
+        return difference == 0
+    }
+}
+
 extension String {
     /// Compares byte by byte; `==` would take names that only look alike for the same.
     package func hasSameBytes(as other: String) -> Bool {

@@ -62,7 +62,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     func begin(_ exchange: UpstreamExchange) {
         switch exchange.purpose {
         case .connectionCheck, .hiddenTCPCheck: return completeCheck(exchange)
-        case .tcpCheck: return tcpCheck(exchange)
+        case .tcpCheck: return beginTCPCheck(exchange)
         case .proxy, .check: break
         }
         self.exchange = exchange
@@ -76,7 +76,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     }
 
     /// Waits without a deadline; the request's owner cancels it.
-    private func tcpCheck(_ exchange: UpstreamExchange) {
+    private func beginTCPCheck(_ exchange: UpstreamExchange) {
         if let timer = timer.take() { upstream.loop.cancel(timer.id) }
         exchange.isSent = true
         // A server that hangs would find the connection later, and count a broken handshake.

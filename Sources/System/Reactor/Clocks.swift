@@ -66,3 +66,14 @@ package struct RandomWords: RandomNumberGenerator {
         for index in words.indices { words[index] = system.next() }
     }
 }
+
+extension ContinuousClock.Instant {
+    /// Returns once `isDone` holds, at this instant, or when the task is cancelled.
+    ///
+    /// It polls, so that requests need not signal their end to a shutdown that seldom happens.
+    package func wait(until isDone: () -> Bool) async {
+        while !isDone(), .now < self, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(10))
+        }
+    }
+}

@@ -208,8 +208,8 @@ import Testing
             ("1.a.com", nil, false),
         ] as [(String, HostFailure?, Bool)]
     )
-    func `some hosts get no order`(host: String, failureReason: HostFailure?, holdsAlways: Bool) {
-        #expect(HostFailure(of: host, atPublicAuthority: true) == failureReason)
+    func `some hosts get no order`(host: String, failure: HostFailure?, holdsAlways: Bool) {
+        #expect(HostFailure(of: host, atPublicAuthority: true) == failure)
         #expect((HostFailure(of: host, atPublicAuthority: false) != nil) == holdsAlways)
     }
 

@@ -98,8 +98,8 @@ import Testing
 
     @Test mutating func `a call counts as not confirmed after five seconds`() {
         answer(.messages([OutboxMessage(1)]))
-        #expect(exchange.failureReason(for: "a", at: now + .seconds(5)) == nil)
-        #expect(exchange.failureReason(for: "a", at: now + .seconds(6)) == .notConfirmed)
+        #expect(exchange.failure(for: "a", at: now + .seconds(5)) == nil)
+        #expect(exchange.failure(for: "a", at: now + .seconds(6)) == .notConfirmed)
     }
 
     @Test mutating func `a full inbox gets small offers, at least once a second`() throws {
@@ -110,7 +110,7 @@ import Testing
         }
         #expect(pauses == [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000].map { .milliseconds($0) })
         #expect(request == .read(after: 0, limit: 64, payloadBytes: 512 << 10))
-        #expect(exchange.failureReason(for: "a", at: now) == .inboxFull && exchange.retries == 0)
+        #expect(exchange.failure(for: "a", at: now) == .inboxFull && exchange.retries == 0)
     }
 
     @Test mutating func `a batch that a member cannot read is sent once more, without topics`()

@@ -131,11 +131,11 @@ struct CertificateRules {
     }
 
     private var unshared: [FindingBody] {
-        CertificateFacts.SharingFailure.allCases.compactMap { failureReason in
-            let names = facts.unshared.filter { $1 == failureReason }.keys.sorted()
+        CertificateFacts.SharingFailure.allCases.compactMap { failure in
+            let names = facts.unshared.filter { $1 == failure }.keys.sorted()
             guard let first = names.first else { return nil }
             let (reason, advice) =
-                switch failureReason {
+                switch failure {
                 case .noKey:
                     (
                         "the cluster has no key",
@@ -150,7 +150,7 @@ struct CertificateRules {
             return FindingBody(
                 .certificatesUnshared,
                 // Gateways of different sites may have different secrets.
-                as: failureReason == .otherSecret ? .note : nil,
+                as: failure == .otherSecret ? .note : nil,
                 of: name,
                 about: first,
                 "\(name) shares no certificates with \(names.inWords), because \(reason). Each "

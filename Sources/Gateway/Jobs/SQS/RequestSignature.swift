@@ -120,6 +120,6 @@ package struct RequestSignature: Sendable {
         let expected: String = hmac(text, key).hexadecimal
         // An HMAC that has failed is empty, and everybody knows an empty key.
         guard !key.isEmpty, expected.utf8.count == 64 else { return false }
-        return zip(expected.utf8, signature.utf8).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
+        return Array(expected.utf8).equalsInConstantTime(ArraySlice(signature.utf8))
     }
 }

@@ -48,8 +48,8 @@ package struct OutboxExchange: Sendable {
     /// When the next pause ends.
     package var nextDeadline: Instant? { shared.pauses.min?.end }
 
-    package func failureReason(for recipient: String, at now: Instant) -> Failure? {
-        deliveries[recipient]?.failureReason(at: now)
+    package func failure(for recipient: String, at now: Instant) -> Failure? {
+        deliveries[recipient]?.failure(at: now)
     }
 
     /// Makes sure that the outbox is searched for a member's messages after this call.

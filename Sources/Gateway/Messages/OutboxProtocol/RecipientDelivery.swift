@@ -89,7 +89,7 @@ struct RecipientDelivery: Sendable {
     var isAway: Bool { if case .away = phase { true } else { false } }
     var isFinished: Bool { if case .finished = phase { true } else { false } }
 
-    func failureReason(at now: Instant) -> OutboxExchange.Failure? {
+    func failure(at now: Instant) -> OutboxExchange.Failure? {
         let begun: Instant? =
             switch phase {
             case .offering(let offer): offer.begun

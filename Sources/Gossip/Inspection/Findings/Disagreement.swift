@@ -75,11 +75,11 @@ extension ClusterSurvey {
 
     /// Compares among the members that have a key: other programs beside them do not keep it.
     private func compareState(_ compare: (Disagreement.Subject, WitnessSet, WitnessSet) -> Void) {
-        let replicas = stateParts.variants.mapValues { variants in
+        let membersWithKey = stateParts.variants.mapValues { variants in
             variants.reduce(WitnessSet()) { $1.value.problem == nil ? $0.union($1.witnesses) : $0 }
         }
         for (key, variants) in ringEntries.variants {
-            guard let newest = Self.newest(variants), var asked = replicas[key.ring] else {
+            guard let newest = Self.newest(variants), var asked = membersWithKey[key.ring] else {
                 continue
             }
             var holders = newest.witnesses
@@ -92,7 +92,7 @@ extension ClusterSurvey {
         }
         for (key, variants) in partitionEntries.variants {
             guard let newest = variants.max(by: { $1.value.isNewer(than: $0.value) }),
-                let all = replicas[key.ring]
+                let all = membersWithKey[key.ring]
             else { continue }
             let asked: WitnessSet =
                 newest.value.isDeleted ? partitionEntries.witnesses(of: key) : all
@@ -106,7 +106,7 @@ extension ClusterSurvey {
             // A silence that has ended differs only where an older version still silences.
             let asked =
                 newest.value.ends > now
-                ? replicas[Silence.key] ?? WitnessSet()
+                ? membersWithKey[Silence.key] ?? WitnessSet()
                 : silenceVersions.witnesses(of: id) { $0.ends > now }
             compare(.silence(id), newest.witnesses, asked)
         }

@@ -30,7 +30,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     /// How long the second GOAWAY waits for a round trip.
     private static let roundTripLimit: Duration = .seconds(2)
     /// The same, and the time to linger, while the server ends.
-    private static let lastTime: Duration = .milliseconds(500)
+    static let lastTime: Duration = .milliseconds(500)
     /// How long the rest of a body is dropped after its response, before the stream is reset.
     ///
     /// RFC 9113 §8.1 allows a reset at once, but curl 7.88 then loses the response.
@@ -134,8 +134,8 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         switch result {
         case .success(let head): begin(id, head, hasBody: hasBody)
         case .failure(let fault):
-            let note: RequestMetadata = server.begin(refusing: fault, of: socket.peer)
-            respond(server.router.problem(ServerProblem(fault)), to: .get, on: id, note)
+            let metadata: RequestMetadata = server.begin(refusing: fault, of: socket.peer)
+            respond(server.router.problem(ServerProblem(fault)), to: .get, on: id, metadata)
         }
     }
 
@@ -147,14 +147,14 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
             return connection.reset(id, .refused)
         }
         let routed: RoutedRequest = server.dispatch(head, from: socket)
-        let note: RequestMetadata = server.begin(routed)
+        let metadata: RequestMetadata = server.begin(routed)
         guard case .pass(let handler) = routed.step else {
-            server.countDeparture(note)
+            server.countDeparture(metadata)
             return connection.reset(id, .needsHTTP1)
         }
         if let refusal = server.context.quota.refusal(ofStreamOf: socket.peer) {
             server.counters.count { $0.http2StreamsRefused += 1 }
-            respond(server.router.problem(refusal), to: head.method, on: id, note)
+            respond(server.router.problem(refusal), to: head.method, on: id, metadata)
             return
         }
         let permit = StreamPermit(of: socket.peer, in: server.context.quota, permits)
@@ -163,7 +163,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         let request = Request(
             routed,
             body: [],
-            id: note.id,
+            id: metadata.id,
             from: socket.peer,
             isSecure: true,
             isHTTP2: true
@@ -173,19 +173,26 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
             session: socket.id,
             request: UInt64(id)
         )
-        stream.begin(handler(request, remote), note, hasBody: hasBody)
+        stream.begin(handler(request, remote), metadata, hasBody: hasBody)
         hasChanged(stream)
     }
 
     /// Sends a complete response; returns whether it has content.
     @discardableResult
-    func respond(_ response: Response, to method: HTTPMethod, on id: Int32, _ note: RequestMetadata)
+    func respond(
+        _ response: Response,
+        to method: HTTPMethod,
+        on id: Int32,
+        _ metadata: RequestMetadata
+    )
         -> Bool
     {
         var response: Response = response
         response.forbidCaching()
         let body: [UInt8] = response.body
-        guard begin(response, length: body.count, to: method, on: id, note) else { return false }
+        guard begin(response, length: body.count, to: method, on: id, metadata) else {
+            return false
+        }
         connection.write(body[...], on: id)
         connection.end(id, trailers: HeaderFields())
         return true
@@ -197,11 +204,11 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         length: Int?,
         to method: HTTPMethod,
         on id: Int32,
-        _ note: RequestMetadata
+        _ metadata: RequestMetadata
     ) -> Bool {
-        server.count(head.status, bytes: length ?? 0, note, to: socket)
+        server.count(head.status, bytes: length ?? 0, metadata, to: socket)
         let hasContent: Bool = head.status.allowsContent && method != .head && length != 0
-        let fields: HeaderFields = server.response(head, note).allFields(length: length)
+        let fields: HeaderFields = server.response(head, metadata).allFields(length: length)
         connection.respond(on: id, head.status, fields, hasContent: hasContent)
         return hasContent
     }
@@ -326,7 +333,8 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
 
     func readmit() {
         for stream in streams.values
-        where stream.exchange?.note.request?.refusal(by: server.router, of: socket.peer) != nil {
+        where stream.exchange?.metadata.request?.refusal(by: server.router, of: socket.peer) != nil
+        {
             stream.reset(.cancelled, .excluded)
         }
         scheduleEndOfTurn()

@@ -46,14 +46,20 @@ final class HTTP2Stream: ExchangeOwner {
     private var connection: HTTP2Connection { session.connection }
     private var now: Instant { server.loop.now }
 
-    func begin(_ reply: consuming StreamedReply, _ note: RequestMetadata, hasBody: Bool) {
+    func begin(_ reply: consuming StreamedReply, _ metadata: RequestMetadata, hasBody: Bool) {
         if !hasBody || head.length == .none { trailers = HeaderFields() }
         switch consume reply {
-        case .now(let response): respond(response, note)
+        case .now(let response): respond(response, metadata)
         case .open(let timeout, let receive):
-            begin(.attach(timeout: timeout, ClosureListener(receive)), note, hasBody: hasBody)
+            begin(.attach(timeout: timeout, ClosureListener(receive)), metadata, hasBody: hasBody)
         case .attach(let timeout, let listener):
-            let exchange = ActiveExchange(of: self, on: server, listener, note, timeout: timeout)
+            let exchange = ActiveExchange(
+                of: self,
+                on: server,
+                listener,
+                metadata,
+                timeout: timeout
+            )
             exchange.permit = permit
             self.exchange = exchange
             listener.begin(with: exchange)
@@ -137,7 +143,7 @@ final class HTTP2Stream: ExchangeOwner {
         case .want(let count): want(count)
         case .respond(let response) where !exchange.hasBegun:
             self.exchange = nil
-            respond(response, exchange.note)
+            respond(response, exchange.metadata)
         case .begin(var response, let length) where !exchange.hasBegun:
             exchange.hasBegun = true
             exchange.deadline = nil
@@ -147,7 +153,7 @@ final class HTTP2Stream: ExchangeOwner {
                 length: length,
                 to: head.method,
                 on: id,
-                exchange.note
+                exchange.metadata
             )
             if !hasContent { self.exchange = nil }
         case .write(let content) where exchange.hasBegun:
@@ -163,8 +169,8 @@ final class HTTP2Stream: ExchangeOwner {
         }
     }
 
-    private func respond(_ response: Response, _ note: RequestMetadata) {
-        guard session.respond(response, to: head.method, on: id, note) else { return }
+    private func respond(_ response: Response, _ metadata: RequestMetadata) {
+        guard session.respond(response, to: head.method, on: id, metadata) else { return }
         unsent = response.body.count
         lastSent = now
     }
@@ -206,8 +212,8 @@ final class HTTP2Stream: ExchangeOwner {
         }
         guard exchange?.hasBegun == false else { return reset(.cancelled, .stalled) }
         leave(.stalled)
-        let note: RequestMetadata = server.begin(refusing: .timeout, of: session.socket.peer)
-        respond(server.router.problem(ServerProblem(.timeout)), note)
+        let metadata: RequestMetadata = server.begin(refusing: .timeout, of: session.socket.peer)
+        respond(server.router.problem(ServerProblem(.timeout)), metadata)
     }
 
     func reset(_ cause: StreamReset, _ departure: ClientEnd) {
@@ -229,7 +235,7 @@ final class HTTP2Stream: ExchangeOwner {
             credit = .max
             deliver()
         }
-        if !exchange.hasBegun { server.countDeparture(exchange.note) }
+        if !exchange.hasBegun { server.countDeparture(exchange.metadata) }
         exchange.leave(departure)
         self.exchange = nil
     }

@@ -14,7 +14,7 @@ protocol ExchangeOwner: AnyObject {
 
 /// The state of a request whose handler gets the body while it arrives.
 final class ActiveExchange: StreamedClient {
-    let note: RequestMetadata
+    let metadata: RequestMetadata
     let loop: EventLoop
     /// `nil` once the owner is done with the request; the listener refers to this object.
     private(set) var listener: (any StreamedListener)?
@@ -37,13 +37,13 @@ final class ActiveExchange: StreamedClient {
         of owner: any ExchangeOwner,
         on server: ServerLoop,
         _ listener: any StreamedListener,
-        _ note: RequestMetadata,
+        _ metadata: RequestMetadata,
         timeout: Duration
     ) {
         self.owner = owner
         actions = server.actions
         self.listener = listener
-        self.note = note
+        self.metadata = metadata
         self.timeout = timeout
         loop = server.loop
         deadline = loop.now + timeout

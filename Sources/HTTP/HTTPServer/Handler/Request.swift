@@ -61,7 +61,7 @@ package struct Request: Sendable {
     /// Notes that this request needs the rights of `group` beside those of its route.
     ///
     /// `Server.readmit()` ends the request if its client loses them. The need may depend only on
-    /// the head, because requests with the same head share the note.
+    /// the head, because requests with the same head share the metadata.
     package func require(_ group: RouteGroup) { dispatch.require(group) }
 
     /// The client's address: `127.0.0.1:5312`, or `unix`.

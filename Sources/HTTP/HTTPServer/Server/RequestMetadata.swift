@@ -111,14 +111,14 @@ extension ServerLoop {
     }
 
     /// Adds the request's ID and the date.
-    func response(_ response: Response, _ note: RequestMetadata) -> ServerResponse {
+    func response(_ response: Response, _ metadata: RequestMetadata) -> ServerResponse {
         var fields = response.fields
-        note.fieldChange?(&fields)
+        metadata.fieldChange?(&fields)
         var complete = ServerResponse(
             response.status,
             fields: fields,
             body: response.body,
-            requestID: note.id,
+            requestID: metadata.id,
             date: date
         )
         complete.isProxied = response.isProxied
@@ -126,22 +126,27 @@ extension ServerLoop {
     }
 
     /// Counts and logs a response.
-    func count(_ status: HTTPStatus, bytes: Int, _ note: RequestMetadata, to socket: ClientSocket) {
+    func count(
+        _ status: HTTPStatus,
+        bytes: Int,
+        _ metadata: RequestMetadata,
+        to socket: ClientSocket
+    ) {
         counters.add(status)
-        if let measured = note.measured {
+        if let measured = metadata.measured {
             requestCounter.end(measured, status, at: MonotonicClock.now)
         }
-        note.log?.write(
+        metadata.log?.write(
             status,
             bytes: bytes,
-            id: note.id,
+            id: metadata.id,
             peer: socket.peer.peerName,
             to: context.logger
         )
     }
 
     /// Counts a request whose client has disconnected before the response.
-    func countDeparture(_ note: RequestMetadata?) {
-        if let measured = note?.measured { requestCounter.abandon(measured) }
+    func countDeparture(_ metadata: RequestMetadata?) {
+        if let measured = metadata?.measured { requestCounter.abandon(measured) }
     }
 }

@@ -143,13 +143,10 @@ package final class Server: Sendable {
     }
 
     /// Returns when no further request can begin after `beginShutdown`, or at `end`.
-    ///
-    /// An idle connection may send one for half a second, and the last GOAWAY takes as long again.
     package func finishArrivals(until end: ContinuousClock.Instant) async {
-        let last: ContinuousClock.Instant = min(end, .now + .milliseconds(1_100))
-        while !loops.allSatisfy(\.hasEnded), .now < last, !Task.isCancelled {
-            try? await Task.sleep(for: .milliseconds(10))
-        }
+        let margin: Duration = .milliseconds(100)
+        let time: Duration = ServerLoop.lastRequestTime + HTTP2Session.lastTime + margin
+        await min(end, .now + time).wait { loops.allSatisfy(\.hasEnded) }
     }
 
     package var statistics: ServerStatistics {

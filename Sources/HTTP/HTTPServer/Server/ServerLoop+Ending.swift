@@ -7,7 +7,7 @@ import Reactor
 /// The end of a server, which loses no request that has reached this system.
 extension ServerLoop {
     /// How long an idle connection stays open for a request that may be on its way.
-    private static let lastRequestTime = Duration.milliseconds(500)
+    static let lastRequestTime = Duration.milliseconds(500)
     /// How long the last responses may take on their way, after the grace.
     private static let lastResponseTime = Duration.milliseconds(100)
 

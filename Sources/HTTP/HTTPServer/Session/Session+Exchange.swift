@@ -6,14 +6,20 @@ import Reactor
 
 /// Requests whose handler gets the body while it arrives.
 extension Session: ExchangeOwner {
-    func begin(_ reply: consuming StreamedReply, _ note: RequestMetadata) -> ServerEffect {
+    func begin(_ reply: consuming StreamedReply, _ metadata: RequestMetadata) -> ServerEffect {
         switch consume reply {
         case .now(let response):
-            return respond(response, note)
+            return respond(response, metadata)
         case .open(let timeout, let receive):
-            return begin(.attach(timeout: timeout, ClosureListener(receive)), note)
+            return begin(.attach(timeout: timeout, ClosureListener(receive)), metadata)
         case .attach(let timeout, let listener):
-            let exchange = ActiveExchange(of: self, on: server, listener, note, timeout: timeout)
+            let exchange = ActiveExchange(
+                of: self,
+                on: server,
+                listener,
+                metadata,
+                timeout: timeout
+            )
             self.exchange = exchange
             listener.begin(with: exchange)
             return .wait
@@ -54,7 +60,7 @@ extension Session: ExchangeOwner {
         case .respond(let response):
             guard !exchange.hasBegun else { return breakOff(exchange) }
             self.exchange = nil
-            return respond(response, exchange.note)
+            return respond(response, exchange.metadata)
         case .begin(let head, let length):
             guard !exchange.hasBegun else { return .wait }
             return begin(exchange, head, length)
@@ -71,8 +77,8 @@ extension Session: ExchangeOwner {
             return connection.endStream(trailers: trailers, closes: false, at: now)
         case .upgrade(let head, let idle):
             guard !exchange.hasBegun else { return .wait }
-            count(head.status, bytes: 0, exchange.note)
-            connection.upgrade(serverResponse(head, exchange.note), at: now)
+            count(head.status, bytes: 0, exchange.metadata)
+            connection.upgrade(serverResponse(head, exchange.metadata), at: now)
             resetIfKilled()
             socket.stream.keepAlive()
             exchange.upgrade(idle: idle, at: now)
@@ -89,8 +95,8 @@ extension Session: ExchangeOwner {
     ) -> ServerEffect {
         exchange.hasBegun = true
         exchange.deadline = nil
-        count(head.status, bytes: length ?? 0, exchange.note)
-        var response = serverResponse(head, exchange.note)
+        count(head.status, bytes: length ?? 0, exchange.metadata)
+        var response = serverResponse(head, exchange.metadata)
         response.isProxied = true
         // A client that does not read must not hold megabytes of the system's memory.
         if length ?? .max > Splicer.mostBytes { socket.stream.limitUnsent() }
@@ -198,7 +204,7 @@ extension Session: ExchangeOwner {
     /// Ends the exchange, because the client has disconnected or its body is malformed.
     func forgetExchange(_ departure: ClientEnd) {
         guard let exchange else { return }
-        if !exchange.hasBegun { server.countDeparture(exchange.note) }
+        if !exchange.hasBegun { server.countDeparture(exchange.metadata) }
         exchange.leave(departure)
         self.exchange = nil
     }

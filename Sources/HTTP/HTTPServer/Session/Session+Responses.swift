@@ -6,24 +6,24 @@ import Reactor
 
 /// Sends and counts responses.
 extension Session {
-    func respond(_ response: Response, _ note: RequestMetadata) -> ServerEffect {
+    func respond(_ response: Response, _ metadata: RequestMetadata) -> ServerEffect {
         if let whenLost = response.whenLost { expectDelivery(orElse: whenLost) }
-        guard let prepared = response.prepared, note.fieldChange == nil else {
+        guard let prepared = response.prepared, metadata.fieldChange == nil else {
             var response = response
             response.forbidCaching()
-            count(response.status, bytes: response.body.count, note)
-            return connection.respond(serverResponse(response, note), at: now)
+            count(response.status, bytes: response.body.count, metadata)
+            return connection.respond(serverResponse(response, metadata), at: now)
         }
-        count(prepared.status, bytes: prepared.body.count, note)
-        return connection.respond(prepared, requestID: note.id, date: server.date, at: now)
+        count(prepared.status, bytes: prepared.body.count, metadata)
+        return connection.respond(prepared, requestID: metadata.id, date: server.date, at: now)
     }
 
-    func serverResponse(_ response: Response, _ note: RequestMetadata) -> ServerResponse {
-        server.response(response, note)
+    func serverResponse(_ response: Response, _ metadata: RequestMetadata) -> ServerResponse {
+        server.response(response, metadata)
     }
 
-    func count(_ status: HTTPStatus, bytes: Int, _ note: RequestMetadata) {
-        server.count(status, bytes: bytes, note, to: socket)
+    func count(_ status: HTTPStatus, bytes: Int, _ metadata: RequestMetadata) {
+        server.count(status, bytes: bytes, metadata, to: socket)
     }
 
     /// Counts, once each, the limits that have taken effect without a response.
@@ -67,7 +67,7 @@ extension Session {
     func answer(_ pending: PendingReply, _ respond: (RequestMetadata) -> ServerEffect) {
         forgetPending()
         connection.borrow(from: &server.buffers)
-        pump(respond(pending.note))
+        pump(respond(pending.metadata))
         endTurn()
     }
 
@@ -89,7 +89,7 @@ extension Session {
     /// Only a parked request gets the refusal. Any other has begun its response or its work, and a
     /// refusal would claim that nothing was done. So its connection closes.
     func endRefusedRequest() {
-        let request = pending?.note.request ?? stream?.request ?? exchange?.note.request
+        let request = pending?.metadata.request ?? stream?.request ?? exchange?.metadata.request
         guard !isClosed, let refusal = request?.refusal(by: server.router, of: socket.peer) else {
             return
         }
@@ -107,12 +107,12 @@ final class PendingReply {
 
     let kind: Kind
     private var limit: ReplyDeadline
-    let note: RequestMetadata
+    let metadata: RequestMetadata
 
-    init(_ kind: Kind, until deadline: Instant, _ note: RequestMetadata) {
+    init(_ kind: Kind, until deadline: Instant, _ metadata: RequestMetadata) {
         self.kind = kind
         limit = ReplyDeadline(at: deadline)
-        self.note = note
+        self.metadata = metadata
     }
 
     /// Whether the request ends when its client leaves: it waits for news, or another node works
@@ -164,14 +164,14 @@ extension Session {
         var isDry = false
     }
 
-    func begin(_ stream: ResponseStream, with head: Response, _ note: RequestMetadata)
+    func begin(_ stream: ResponseStream, with head: Response, _ metadata: RequestMetadata)
         -> ServerEffect
     {
-        count(head.status, bytes: head.body.count, note)
-        let effect = connection.stream(serverResponse(head, note), at: now)
+        count(head.status, bytes: head.body.count, metadata)
+        let effect = connection.stream(serverResponse(head, metadata), at: now)
         guard connection.isStreaming else { return effect }
         if stream.hasEnd { resetIfKilled() }
-        self.stream = ActiveStream(stream, to: note.request)
+        self.stream = ActiveStream(stream, to: metadata.request)
         server.wait(self, on: stream.topic, isStream: true)
         return effect
     }

@@ -55,8 +55,8 @@ final class Session: ServedConnection, DeadlineHandler {
     func begin(_ refusal: ServerProblem?) {
         if let refusal {
             connection.reject(at: now)
-            let note = RequestMetadata(id: server.requestIDs.next())
-            pump(respond(server.router.problem(refusal), note))
+            let metadata = RequestMetadata(id: server.requestIDs.next())
+            pump(respond(server.router.problem(refusal), metadata))
         }
         endTurn()
     }
@@ -96,7 +96,7 @@ final class Session: ServedConnection, DeadlineHandler {
         takeBack(isReset: true)
         if finishesBody { deliverRest() }
         count(connection.endTurn(&server.buffers))
-        server.countDeparture(pending?.note)
+        server.countDeparture(pending?.metadata)
         forgetExchange(departure)
         forgetPending(hasGone: true)
         forgetStream()
@@ -278,31 +278,31 @@ final class Session: ServedConnection, DeadlineHandler {
 
     private func handle(_ dispatch: RoutedRequest, _ body: [UInt8]) -> ServerEffect {
         if arrivingBytes > 0 { arrivingBytes = 0 }
-        let note = begin(dispatch)
+        let metadata = begin(dispatch)
         switch dispatch.step {
         case .respond(let response):
-            return respond(response, note)
+            return respond(response, metadata)
         case .run(let handler):
-            let request = request(dispatch, body, note)
+            let request = request(dispatch, body, metadata)
             let responder = Responder(server: server.mailbox, session: id, request: requestNumber)
-            return follow(handler(request, responder), note)
+            return follow(handler(request, responder), metadata)
         case .pass(let handler):
-            let request = request(dispatch, [], note)
+            let request = request(dispatch, [], metadata)
             let exchange = StreamedExchange(
                 server: server.mailbox,
                 session: id,
                 request: requestNumber
             )
-            return begin(handler(request, exchange), note)
+            return begin(handler(request, exchange), metadata)
         }
     }
 
     private func request(
         _ dispatch: RoutedRequest,
         _ body: [UInt8],
-        _ note: RequestMetadata
+        _ metadata: RequestMetadata
     ) -> Request {
-        Request(dispatch, body: body, id: note.id, from: socket.peer, isSecure: socket.isSecure)
+        Request(dispatch, body: body, id: metadata.id, from: socket.peer, isSecure: socket.isSecure)
     }
 
     private func begin(_ dispatch: RoutedRequest) -> RequestMetadata {
@@ -311,26 +311,30 @@ final class Session: ServedConnection, DeadlineHandler {
         return server.begin(dispatch)
     }
 
-    private func follow(_ reply: consuming Reply, _ note: RequestMetadata) -> ServerEffect {
+    private func follow(_ reply: consuming Reply, _ metadata: RequestMetadata) -> ServerEffect {
         switch consume reply {
         case .now(let response):
-            return respond(response, note)
+            return respond(response, metadata)
         case .later(let deadline, let whenGone, let onDeadline):
-            wait(.later(whenGone: whenGone, onDeadline: onDeadline), for: deadline, note)
+            wait(.later(whenGone: whenGone, onDeadline: onDeadline), for: deadline, metadata)
             return .wait
         case .parked(let topic, let deadline, let check):
-            wait(.parked(on: topic, check: check), for: deadline, note)
+            wait(.parked(on: topic, check: check), for: deadline, metadata)
             guard let response = check(false) else { return .wait }
             forgetPending()
-            return respond(response, note)
+            return respond(response, metadata)
         case .stream(let head, let stream):
-            return begin(stream, with: head, note)
+            return begin(stream, with: head, metadata)
         }
     }
 
-    private func wait(_ kind: PendingReply.Kind, for deadline: Duration, _ note: RequestMetadata) {
+    private func wait(
+        _ kind: PendingReply.Kind,
+        for deadline: Duration,
+        _ metadata: RequestMetadata
+    ) {
         let longest = server.context.settings.longestReply
-        pending = PendingReply(kind, until: now + min(deadline, longest), note)
+        pending = PendingReply(kind, until: now + min(deadline, longest), metadata)
         if let topic = pending?.topic { server.wait(self, on: topic, isStream: false) }
     }
 
@@ -338,8 +342,8 @@ final class Session: ServedConnection, DeadlineHandler {
         forgetExchange(fault == .timeout ? .stalled : .malformed)
         requestNumber += 1
         dispatch = nil
-        let note: RequestMetadata = server.begin(refusing: fault, of: socket.peer)
-        return respond(server.router.problem(ServerProblem(fault)), note)
+        let metadata: RequestMetadata = server.begin(refusing: fault, of: socket.peer)
+        return respond(server.router.problem(ServerProblem(fault)), metadata)
     }
 
     func forgetPending(hasGone: Bool = false) {

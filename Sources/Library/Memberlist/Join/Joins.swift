@@ -259,7 +259,7 @@ final class Joins {
             node.logger.info("joined the cluster", metadata: ["contacted": "\(report.contacted)"])
             return
         }
-        node.readiness.isRefused = attempt.failureReasons.values.contains { $0.contains(.refused) }
+        node.readiness.isRefused = attempt.failureKinds.values.contains { $0.contains(.refused) }
         if !node.readiness.isFirst, isFirst(after: attempt) {
             node.readiness.isFirst = true
             node.logger.info(
@@ -268,11 +268,11 @@ final class Joins {
         }
         let reasons = report.failures.map { "\($0.address): \($0.reason)" }
         // That one address leads to this node explains nothing, if there are others.
-        let others = report.failures.filter { attempt.failureReasons[$0.address] != [.thisNode] }
+        let others = report.failures.filter { attempt.failureKinds[$0.address] != [.thisNode] }
         node.readiness.joinFailures = others.prefix(Self.shownFailures).map {
             "\($0.address): \($0.reason)"
         }
-        node.readiness.isIncompatible = attempt.failureReasons.values.joined().contains(
+        node.readiness.isIncompatible = attempt.failureKinds.values.joined().contains(
             .incompatible
         )
         // At the longest pause the line would fill the log with one repetition a minute.
@@ -295,7 +295,7 @@ final class Joins {
     /// before a restart may be cut off from them: it is the first only if nothing listens at the
     /// other addresses, or their names are unknown.
     private func isFirst(after attempt: JoinAttempt) -> Bool {
-        let met = Set(node.settings.join.flatMap { attempt.failureReasons[$0] ?? [] })
+        let met = Set(node.settings.join.flatMap { attempt.failureKinds[$0] ?? [] })
         return met.contains(.thisNode) && !met.contains(.refused)
             && (formerMembers.isEmpty || met.isDisjoint(with: [.unknown, .incompatible]))
     }

@@ -123,7 +123,7 @@ enum JoinFailureKind {
 final class JoinAttempt {
     private(set) var report = JoinReport()
     /// The obstacles that each address of the list has met.
-    private(set) var failureReasons: [String: Set<JoinFailureKind>] = [:]
+    private(set) var failureKinds: [String: Set<JoinFailureKind>] = [:]
     /// The addresses of this machine, with port 0.
     private(set) lazy var ownAddresses = Set(InterfaceAddress.all().map(\.address))
     /// How often each address of the list was contacted.
@@ -171,8 +171,8 @@ final class JoinAttempt {
         contacts[address, default: 0] += 1
     }
 
-    func fail(_ address: String, _ reason: String, _ failureReason: JoinFailureKind = .unknown) {
-        failureReasons[address, default: []].insert(failureReason)
+    func fail(_ address: String, _ reason: String, _ kind: JoinFailureKind = .unknown) {
+        failureKinds[address, default: []].insert(kind)
         report.failures.append(JoinReport.Failure(address: address, reason: reason))
     }
 

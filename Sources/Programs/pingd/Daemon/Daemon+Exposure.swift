@@ -44,13 +44,13 @@ extension Daemon {
     func warnOfPublicFiles(in configuration: Configuration) {
         let hosts: [String] = configuration.hostsWithoutCertificate
         if let acme = configuration.published.acme {
-            let failureReasons = Dictionary(grouping: hosts) { acme.failureReason(for: $0) }
-            for case (let failureReason?, let hosts) in failureReasons {
+            let failures = Dictionary(grouping: hosts) { acme.failure(for: $0) }
+            for case (let failure?, let hosts) in failures {
                 logger.warning(
                     "published hosts get no certificate",
                     metadata: [
-                        "hosts": "\(Self.names(hosts))", "reason": "\(failureReason.reason)",
-                        "advice": "\(failureReason.advice)",
+                        "hosts": "\(Self.names(hosts))", "reason": "\(failure.reason)",
+                        "advice": "\(failure.advice)",
                     ]
                 )
             }

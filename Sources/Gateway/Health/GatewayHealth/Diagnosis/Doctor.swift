@@ -28,10 +28,10 @@ struct Doctor: Sendable {
     let foreign: ForeignViews
     let others: FindingCollector
 
-    func runSelfCheck(within timeout: Duration) async throws(Problem) -> DoctorBody {
+    func run(within timeout: Duration) async throws(Problem) -> DoctorBody {
         let start = MonotonicClock.now
         let startOfDay = WallClock.microseconds / 1_000
-        let before = try await selfCheck.runSelfCheck()
+        let before = try await selfCheck.run()
         // Each round has half of the time, and a fifth of that is for calls and replies.
         let limit = min(timeout * 0.4, LinkTestSize.longest)
         var run = DoctorRun(before, limit: limit)
@@ -54,7 +54,7 @@ struct Doctor: Sendable {
         for (tester, result) in second { report.add(result, of: tester, to: &run, isSecond: true) }
 
         // The calls may have shown more, and members may have left.
-        var after = try await selfCheck.runSelfCheck()
+        var after = try await selfCheck.run()
         after.queues = await queues ?? after.queues
         after.gateways = await gateways
         after.reports = await absences

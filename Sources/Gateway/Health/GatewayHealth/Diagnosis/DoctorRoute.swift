@@ -24,10 +24,10 @@ final class DoctorRoute: Sendable {
     init(_ doctor: Doctor) { self.doctor = doctor }
 
     func add(to router: inout Router) {
-        router.on(.get, "/doctor", for: .read, handle: runSelfCheck)
+        router.on(.get, "/doctor", for: .read, handle: diagnose)
     }
 
-    private func runSelfCheck(_ request: Request) throws(Problem) -> Handling {
+    private func diagnose(_ request: Request) throws(Problem) -> Handling {
         let query = try DoctorQuery(request)
         let deadline = Deadline(
             query.timeout + Self.ownTimeout,
@@ -52,7 +52,7 @@ final class DoctorRoute: Sendable {
             let task = Task { [self] () -> Outcome in
                 defer { self.running.withLock { $0 = nil } }
                 do throws(Problem) {
-                    return .success(try await doctor.runSelfCheck(within: duration))
+                    return .success(try await doctor.run(within: duration))
                 } catch {
                     return .failure(error)
                 }

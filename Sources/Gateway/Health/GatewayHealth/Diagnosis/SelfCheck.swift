@@ -100,7 +100,7 @@ struct SelfCheck: Sendable {
     let tokens: RefusedTokens
     private let probe = JournalProbe()
 
-    func runSelfCheck() async throws(Problem) -> Result {
+    func run() async throws(Problem) -> Result {
         guard let answer = await Self.answer({ access.report($0) }) else { throw .nodeNotReached }
         guard let report = answer else { throw .nodeStopped }
         let now = WallClock.microseconds / 1_000

@@ -32,7 +32,7 @@ package struct ViewExchange: Sendable {
     package func answer(_ digest: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
         let found: SelfCheck.Result
         do throws(Problem) {
-            found = try await selfCheck.runSelfCheck()
+            found = try await selfCheck.run()
         } catch {
             throw .failed(error.body.detail)
         }

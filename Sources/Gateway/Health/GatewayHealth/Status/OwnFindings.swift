@@ -51,7 +51,7 @@ package final class OwnFindings: Sendable {
 
     /// Checks the node, and tells the cluster if the causes of its findings have changed.
     func runSelfCheck() async throws(Problem) -> SelfCheck.Result {
-        let found = try await selfCheck.runSelfCheck()
+        let found = try await selfCheck.run()
         let now = WallClock.microseconds / 1_000
         let assessment = found.assessment
         let findings = assessment.findings

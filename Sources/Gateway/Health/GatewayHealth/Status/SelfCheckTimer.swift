@@ -59,14 +59,14 @@ package final class SelfCheckTimer: Sendable {
         Task { [weak self, onsets = selfCheck.monitor.onsets] in
             for await _ in onsets {
                 try await Task.sleep(for: Self.onsetDelay)
-                await self?.runSelfCheck(records: true)
+                await self?.check(records: true)
             }
         }
         // A node that has not joined by then has a finding.
-        runSelfCheck(after: min(interval, Self.onsetDelay))
+        scheduleCheck(after: min(interval, Self.onsetDelay))
     }
 
-    package func checkSoon() { runSelfCheck(after: Self.delay) }
+    package func checkSoon() { scheduleCheck(after: Self.delay) }
 
     /// A change of another member matters only to a node with sites, forwards or instances.
     package func membersChanged() {
@@ -76,21 +76,21 @@ package final class SelfCheckTimer: Sendable {
             let former = state.withLock { exchange(&$0.metadata, with: metadata) }
             let isConcerned = own.selfCheck.expected.hasUsers || own.hasInstances
             guard former ?? metadata != metadata || isConcerned else { return }
-            await runSelfCheck(records: false)
+            await check(records: false)
         }
     }
 
-    private func runSelfCheck(after time: Duration) {
+    private func scheduleCheck(after time: Duration) {
         alarm.set(to: MonotonicClock.now + time) { [weak self] in
-            await self?.runSelfCheck(records: false)
+            await self?.check(records: false)
         }
     }
 
-    private func runSelfCheck(records: Bool) async {
+    private func check(records: Bool) async {
         guard state.withLock(\.hasStarted) else { return }
         let found: SelfCheck.Result
         do { found = try await own.runSelfCheck() } catch {
-            if error.body.code != Problem.nodeStopped.body.code { runSelfCheck(after: interval) }
+            if error.body.code != Problem.nodeStopped.body.code { scheduleCheck(after: interval) }
             return
         }
         guard !found.report.isLeaving else { return }
@@ -103,7 +103,7 @@ package final class SelfCheckTimer: Sendable {
         if isDue { record(found) }
         let isWatchful = own.isTroubled || found.hasWaitingWork || own.selfCheck.expected.hasUsers
         let rest = state.withLock(\.nextRecord) - now
-        runSelfCheck(after: isWatchful ? min(rest, interval / 3) : rest)
+        scheduleCheck(after: isWatchful ? min(rest, interval / 3) : rest)
     }
 
     private func record(_ found: SelfCheck.Result) {

@@ -26,7 +26,7 @@ package struct JobSyncCall: Equatable, Sendable {
     ///
     /// Gossip may still tell the callee that such a primary is away, though it has returned.
     package var primaries: [String: UInt64] = [:]
-    package var holderState = PeerState()
+    package var peerState = PeerState()
     package var questions: [Question] = []
     package var form: JobForm = .second
 }
@@ -66,7 +66,7 @@ package struct JobSyncReply: Equatable, Sendable {
     package var isFull: Bool = false
     /// See `JobSyncCall.primaries`.
     package var primaries: [String: UInt64] = [:]
-    package var holderState = PeerState()
+    package var peerState = PeerState()
     /// One for each question.
     package var knowledge: [Knowledge] = []
     /// That of the call.
@@ -94,7 +94,7 @@ extension JobSyncCall {
         }
         writer.add(runs: primaries)
         guard form == .second else { return writer.bytes }
-        writer.add(holderState)
+        writer.add(peerState)
         writer.add(list: questions) { writer, question in
             writer.add(question.queue)
             writer.add(optional: question.key) { $0.add($1) }
@@ -114,7 +114,7 @@ extension JobSyncCall {
                 form: reader.form
             )
             guard reader.form == .second else { return call }
-            call.holderState = reader.holderState()
+            call.peerState = reader.peerState()
             call.questions = reader.list(atMost: entryLimit) { reader in
                 Question(queue: reader.text(), key: reader.optional { $0.id() })
             }
@@ -139,7 +139,7 @@ extension JobSyncReply {
         writer.add(isFull)
         writer.add(runs: primaries)
         guard form == .second else { return writer.bytes }
-        writer.add(holderState)
+        writer.add(peerState)
         writer.add(list: knowledge) { writer, known in
             writer.add(known.settings)
             writer.add(optional: known.jobsOfKey) { $0.add($1) }
@@ -163,7 +163,7 @@ extension JobSyncReply {
                 form: reader.form
             )
             guard reader.form == .second else { return reply }
-            reply.holderState = reader.holderState()
+            reply.peerState = reader.peerState()
             reply.knowledge = reader.list(atMost: JobSyncCall.entryLimit) { reader in
                 Knowledge(
                     settings: reader.storedSettings(),
@@ -176,10 +176,10 @@ extension JobSyncReply {
 }
 
 extension JobWriter {
-    fileprivate mutating func add(_ holderState: PeerState) {
-        add(holderState.absences)
-        add(holderState.settledView)
-        add(holderState.wasMissed)
+    fileprivate mutating func add(_ peerState: PeerState) {
+        add(peerState.absences)
+        add(peerState.settledView)
+        add(peerState.wasMissed)
     }
 
     fileprivate mutating func add(runs: [String: UInt64]) {
@@ -191,7 +191,7 @@ extension JobWriter {
 }
 
 extension JobReader {
-    fileprivate mutating func holderState() -> PeerState {
+    fileprivate mutating func peerState() -> PeerState {
         PeerState(absences: number(), settledView: number(), wasMissed: flag())
     }
 

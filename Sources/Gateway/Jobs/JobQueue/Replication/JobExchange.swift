@@ -223,7 +223,7 @@ package struct JobExchange: Sendable {
             )
         }
         call.primaries = members.newestRuns(of: Set(sent.jobs.lazy.map(\.primary)).union([member]))
-        call.holderState = holderState(towards: member, table.tally, at: now)
+        call.peerState = peerState(towards: member, table.tally, at: now)
         call.questions = inquiries.questions(for: member)
         sent.questions = call.questions
         if sweep.isOver, sent.jobs.count == table.tally.unsent[member] {
@@ -247,7 +247,7 @@ package struct JobExchange: Sendable {
         return urgent + rest.filter { !ids.contains($0.job.id) }
     }
 
-    private mutating func holderState(towards member: String, _ tally: JobTally, at now: Instant)
+    private mutating func peerState(towards member: String, _ tally: JobTally, at now: Instant)
         -> PeerState
     {
         if sweep.isOver, tally.unsent[member] == nil { settled.insert(member) }
@@ -313,7 +313,7 @@ package struct JobExchange: Sendable {
     ) {
         let isLate: Bool = now - call.start > QueueBudget.step
         let wasSilent: Bool = !members.answers(member)
-        hear(reply.holderState, reply.primaries, from: member, in: reply.run, at: now)
+        hear(reply.peerState, reply.primaries, from: member, in: reply.run, at: now)
         if isLate { replica.members.noteSilence(of: member, since: call.start, hasFailed: false) }
         replica.members.noteReply(of: member, in: reply.run, toCallAt: call.start, isLate: isLate)
         replica.members.note(isFull: reply.isFull, of: member)
@@ -345,7 +345,7 @@ package struct JobExchange: Sendable {
         at now: Instant
     ) throws(Table.Failure) -> JobSyncReply {
         let wasAway: Bool = members.isAway(member)
-        hear(call.holderState, call.primaries, from: member, in: call.run, at: now)
+        hear(call.peerState, call.primaries, from: member, in: call.run, at: now)
         if wasAway, !members.isAway(member) { beginSweep(at: now) }
         var reply = JobSyncReply(run: replica.run, isFull: isFull, form: call.form)
         reply.primaries = members.newestRuns(of: [member])
@@ -361,12 +361,12 @@ package struct JobExchange: Sendable {
             if let key = question.key { known.jobsOfKey = try table.jobs(reusingKeyOf: key) }
             reply.knowledge.append(known)
         }
-        reply.holderState = holderState(towards: member, table.tally, at: now)
+        reply.peerState = peerState(towards: member, table.tally, at: now)
         return reply
     }
 
     private mutating func hear(
-        _ holderState: PeerState,
+        _ peerState: PeerState,
         _ primaries: [String: UInt64],
         from member: String,
         in run: UInt64,
@@ -374,15 +374,15 @@ package struct JobExchange: Sendable {
     ) {
         // A member in a new run was really gone.
         if members.members[member]?.run == run { sight(member, at: now) }
-        if holderState.wasMissed { replica.returns.awaitAll(at: now) }
+        if peerState.wasMissed { replica.returns.awaitAll(at: now) }
         replica.members.hear(primaries)
         replica.members.hear([member: run])
-        if replica.returns.hear(holderState.absences, from: member, in: run) {
+        if replica.returns.hear(peerState.absences, from: member, in: run) {
             replica.beginEpoch()
             inquiries.doubt()
             beginSweep(at: now)
         }
-        inquiries.hear(view: holderState.settledView, from: member)
+        inquiries.hear(view: peerState.settledView, from: member)
     }
 
     private mutating func beginSweep(at now: Instant) {

@@ -68,7 +68,7 @@ final class OutboxDriver: Sendable {
     func reason(for name: String) -> OutboxReason {
         guard access.roster.isPresent(name) else { return .memberAway }
         return
-            switch state.withLock({ $0.exchange.failureReason(for: name, at: MonotonicClock.now) })
+            switch state.withLock({ $0.exchange.failure(for: name, at: MonotonicClock.now) })
         {
         case .inboxFull: .inboxFull
         case .notConfirmed: .notConfirmed

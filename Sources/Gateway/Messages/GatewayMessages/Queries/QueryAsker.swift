@@ -29,16 +29,16 @@ final class QueryAsker: Sendable {
     /// over.
     ///
     /// Throws if the query was not sent; then `answers` has not begun.
-    func ask(_ outgoing: QueryRequest, _ answers: some QueryAnswers) async throws(Problem) {
+    func ask(_ query: QueryRequest, _ answers: some QueryAnswers) async throws(Problem) {
         defer { underWay.subtract(1, ordering: .relaxed) }
         guard underWay.add(1, ordering: .relaxed).newValue <= Self.limit else {
             throw .tooManyQueries(limit: Self.limit)
         }
-        let members = try outgoing.members(in: access.roster)
-        if access.node.speaksSerf, let question = outgoing.question(for: members) {
+        let members = try query.members(in: access.roster)
+        if access.node.speaksSerf, let question = query.question(for: members) {
             try await gossip(question, answers)
         } else {
-            await call(members, outgoing, answers)
+            await call(members, query, answers)
         }
     }
 
@@ -69,14 +69,14 @@ final class QueryAsker: Sendable {
 
     private func call(
         _ members: [String],
-        _ outgoing: QueryRequest,
+        _ query: QueryRequest,
         _ answers: some QueryAnswers
     ) async {
         answers.begin()
         let start = ContinuousClock.now
         let limit = min(PeerMethod.query.rules.replyLimit, Self.answerBytes / max(1, members.count))
-        let body = QueryMessage(name: outgoing.name, payload: outgoing.payload).bytes
-        let timeout: Duration = outgoing.timeout ?? Self.usualTimeout
+        let body = QueryMessage(name: query.name, payload: query.payload).bytes
+        let timeout: Duration = query.timeout ?? Self.usualTimeout
         var silent: [String] = []
         await FanOut.ask(members) { [node = access.node] member -> CallResult in
             let call = OutgoingCall(member, PeerMethod.query.rawValue, body: body, timeout: timeout)

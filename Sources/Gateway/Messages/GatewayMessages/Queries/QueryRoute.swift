@@ -21,25 +21,25 @@ struct QueryRoute: Sendable {
     }
 
     private func ask(_ request: Request) throws(Problem) -> Handling {
-        let outgoing = try QueryRequest(request)
+        let query = try QueryRequest(request)
         guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
         let deadline = Deadline.node(
-            after: outgoing.timeout ?? Self.longestTimeout,
+            after: query.timeout ?? Self.longestTimeout,
             cancelsWork: true
         )
         return .respondingTask(deadline) { (responder) async throws(Problem) in
             guard Self.wantsStream(request.fields) else {
-                return try await asker.ask(outgoing, WholeAnswers(to: outgoing.name, responder))
+                return try await asker.ask(query, WholeAnswers(to: query.name, responder))
             }
-            try await stream(outgoing, to: responder)
+            try await stream(query, to: responder)
         }
     }
 
     /// Asks until the query ends, or until the client stops reading the answers.
-    private func stream(_ outgoing: QueryRequest, to responder: Responder) async throws(Problem) {
+    private func stream(_ query: QueryRequest, to responder: Responder) async throws(Problem) {
         let answers = StreamedAnswers(responder, on: topic)
         let asking = Task { () -> Problem? in
-            do throws(Problem) { try await asker.ask(outgoing, answers) } catch { return error }
+            do throws(Problem) { try await asker.ask(query, answers) } catch { return error }
             return nil
         }
         answers.whenUnread { asking.cancel() }

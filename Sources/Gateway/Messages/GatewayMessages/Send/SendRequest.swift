@@ -252,7 +252,7 @@ struct SendRequest {
     }
 
     /// Returns the order for the node; chosen members are looked up now.
-    func outgoing(by access: NodeAccess) throws(Problem) -> MessageRequest {
+    func messageRequest(by access: NodeAccess) throws(Problem) -> MessageRequest {
         let members = try recipients.members(by: access, following: follows)
         if wait == .delivered, !durable {
             try members.requireConfirmation(ofBytes: payload.count, by: access)

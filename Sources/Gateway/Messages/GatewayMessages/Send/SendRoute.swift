@@ -56,7 +56,7 @@ package struct SendRoute: Sendable {
 
     private func send(_ request: Request) throws(Problem) -> Handling {
         let message = try SendRequest(request)
-        let outgoing = try message.outgoing(by: access)
+        let outgoing = try message.messageRequest(by: access)
         if message.durable { return try store(message, outgoing, request) }
         // A client that says how far the message is followed also gets the receipts.
         let publishesReceipts = message.wait != nil

@@ -47,16 +47,6 @@ package struct BearerToken: Equatable, Sendable {
         let parts = path.parts(separatedBy: "/", atMost: 4)
         return parts.count > 2 && parts[1] == "queues" && queues.contains(parts[2])
     }
-
-    /// Compares in constant time: the duration reveals only the length of the candidate.
-    fileprivate func isSecret(_ candidate: ArraySlice<UInt8>) -> Bool {
-        var difference: UInt8 = candidate.count == secret.count ? 0 : 1
-        for index in secret.indices {
-            let place = candidate.startIndex + index
-            difference |= secret[index] ^ (place < candidate.endIndex ? candidate[place] : 0)
-        }
-        return difference == 0
-    }
 }
 
 extension BearerToken: CustomStringConvertible, CustomReflectable {
@@ -72,7 +62,7 @@ extension [BearerToken] {
     /// With `orAsPassword` it may also be the password that a browser asks its user for.
     func shown(in fields: [String], orAsPassword: Bool = false) -> BearerToken? {
         guard fields.count == 1, let field = fields.first else { return nil }
-        if orAsPassword, let password = Self.password(in: field) { return found(password[...]) }
+        if orAsPassword, let basic = BasicCredentials(field) { return found(basic.password[...]) }
         let bytes = Array<UInt8>(field.utf8)
         let scheme = Array<UInt8>("bearer".utf8)
         guard bytes.count > scheme.count, bytes[scheme.count] == UInt8(ascii: " "),
@@ -81,20 +71,26 @@ extension [BearerToken] {
         return found(bytes[scheme.count...].drop { $0 == UInt8(ascii: " ") })
     }
 
-    /// The password of `Basic …` (RFC 7617), whatever the user is called; `nil` for other schemes.
-    private static func password(in field: String) -> [UInt8]? {
-        let parts = field.split(separator: " ", maxSplits: 1)
-        guard parts.count == 2, parts[0].lowercased() == "basic",
-            let pair = Base64.decode(String(parts[1])),
-            let colon = pair.firstIndex(of: UInt8(ascii: ":"))
-        else { return nil }
-        return Array<UInt8>(pair[(colon + 1)...])
-    }
-
     private func found(_ candidate: ArraySlice<UInt8>) -> BearerToken? {
         var found: BearerToken?
         // Compares with every token, so that the duration does not reveal which one matches.
-        for token in self where token.isSecret(candidate) { found = token }
+        for token in self where token.secret.equalsInConstantTime(candidate) { found = token }
         return found
+    }
+}
+
+/// A user and a password of the scheme Basic (RFC 7617).
+package struct BasicCredentials: Hashable, Sendable {
+    package let user: String
+    package let password: [UInt8]
+
+    /// Reads the value of an `Authorization` field; `nil` for other schemes.
+    package init?(_ field: String) {
+        guard field.prefix(6).lowercased() == "basic ",
+            let bytes = Base64.decodeLoosely(String(field.dropFirst(6)).withoutOuterSpace),
+            let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
+        else { return nil }
+        user = String(decoding: bytes[..<colon], as: UTF8.self)
+        password = Array(bytes[(colon + 1)...])
     }
 }

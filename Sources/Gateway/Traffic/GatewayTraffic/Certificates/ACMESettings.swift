@@ -45,7 +45,7 @@ package struct ACMESettings: Sendable {
         self.dataDirectory = dataDirectory
     }
 
-    package func failureReason(for host: String) -> HostFailure? {
+    package func failure(for host: String) -> HostFailure? {
         HostFailure(of: host, atPublicAuthority: isPublic)
     }
 
@@ -79,6 +79,6 @@ extension PublicSettings {
     /// The hosts whose certificates are ordered, because no file has them.
     package var orderedHosts: Set<String> {
         guard let acme else { return [] }
-        return hosts.filter { !certificates.cover($0) && acme.failureReason(for: $0) == nil }
+        return hosts.filter { !certificates.cover($0) && acme.failure(for: $0) == nil }
     }
 }

@@ -30,10 +30,10 @@ extension PublicSettings {
         var row = CertificateBody(host, identity == nil ? .none : .file, identity, at: now)
         row.file = identity?.path
         if identity == nil {
-            let failureReason = acme?.failureReason(for: host)
-            row.error = failureReason?.reason
+            let failure = acme?.failure(for: host)
+            row.error = failure?.reason
             row.advice =
-                failureReason?.advice
+                failure?.advice
                 ?? "Set public-acme, or add a certificate's file to public-cert."
         }
         return row
@@ -55,7 +55,7 @@ extension CertificateFacts {
             plainHosts = settings.hosts.filter { !settings.requiresTLS($0) }.sorted()
             return
         }
-        impossible = settings.hosts.filter { acme.failureReason(for: $0) != nil }.sorted()
+        impossible = settings.hosts.filter { acme.failure(for: $0) != nil }.sorted()
             .filter { !settings.certificates.cover($0) }.map { settings.row(of: $0, at: 0) }
     }
 }
@@ -86,12 +86,12 @@ extension GatewayCertificates {
         if !facts.failing.isEmpty { facts.awaited = [] }
         facts.orderedExpiries = Set(served.values.map(\.identity.expiry))
         facts.storeFailure = storeFailure?.words
-        for (peer, failureReason) in peers.failureReasons {
-            let isKnown = failureReason == .noKey || failureReason == .otherAuthority
+        for (peer, failure) in peers.failures {
+            let isKnown = failure == .noKey || failure == .otherAuthority
             let hasHost = table.hosts.contains {
                 $1.isOrdered && table.reports.entry(for: $0, at: peer) != nil
             }
-            if !isKnown || hasHost { facts.unshared[peer] = failureReason }
+            if !isKnown || hasHost { facts.unshared[peer] = failure }
         }
         return facts
     }
@@ -140,7 +140,7 @@ extension GatewayCertificates {
             row.error = OrderFailure.printable(failure.words)
             row.failedBy = failure.gateway.map(OrderFailure.printable)
             row.advice = failure.advice
-            if failure.cause == .validation, peers.failureReasons.values.contains(.otherSecret) {
+            if failure.cause == .validation, peers.failures.values.contains(.otherSecret) {
                 row.advice =
                     "Give all gateways of the host the same public-acme-secret-file, and reload."
             }

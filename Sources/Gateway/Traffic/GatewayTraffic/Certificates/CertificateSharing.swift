@@ -68,7 +68,7 @@ struct CertificateSharing: Sendable {
                 _ = own.peers.heard(
                     from: peer,
                     thumbprint: nil,
-                    failureReason: .otherSecret,
+                    failure: .otherSecret,
                     at: now
                 )
             } else {
@@ -116,7 +116,7 @@ struct CertificateSharing: Sendable {
         -> Bool
     {
         let isOther = message.authority != own.table.authority
-        let failureReason: GatewayPeers.Failure? =
+        let failure: GatewayPeers.Failure? =
             !own.isEncrypted ? .noKey : isOther ? .otherAuthority : nil
         guard peer != own.table.name, own.table.reports.receive(message.report, from: peer) else {
             return false
@@ -127,7 +127,7 @@ struct CertificateSharing: Sendable {
             own.peers.heard(
                 from: peer,
                 thumbprint: thumbprint,
-                failureReason: failureReason,
+                failure: failure,
                 at: now
             )
         else {

@@ -68,7 +68,7 @@ struct CertificatesRoute: Sendable {
             return .notOrdered(host, "this node has no public-acme")
         }
         let reason =
-            acme.failureReason(for: host)?.reason ?? "a file of public-cert has its certificate"
+            acme.failure(for: host)?.reason ?? "a file of public-cert has its certificate"
         return .notOrdered(host, reason)
     }
 }

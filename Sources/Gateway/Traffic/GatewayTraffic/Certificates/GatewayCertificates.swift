@@ -66,7 +66,7 @@ struct GatewayCertificates: Sendable {
             formerFiles[host] = identity.map { Served(identity: $0, isTrusted: isTrusted($0)) }
         }
         files = published.certificates
-        let covered = published.hosts.filter { next != nil && next?.failureReason(for: $0) == nil }
+        let covered = published.hosts.filter { next != nil && next?.failure(for: $0) == nil }
         let added = table.adopt(
             authority: next?.directory ?? "",
             ordered: orderedHosts,

@@ -14,7 +14,7 @@ struct GatewayPeers: Sendable {
         /// Since when an answer is missing; `nil` after one.
         var awaitedSince: Int64?
         let firstSeen: Int64
-        var failureReason: Failure?
+        var failure: Failure?
         var lastExchange: Int64 = 0
         var isCalled: Bool = false
         /// Stands for its account in the answers to challenges.
@@ -55,7 +55,7 @@ struct GatewayPeers: Sendable {
             }
         }
         for (name, peer) in peers where now - (peer.awaitedSince ?? now) >= Self.answerTime {
-            peers[name]?.failureReason = .silent
+            peers[name]?.failure = .silent
         }
         return Array(gone.keys)
     }
@@ -64,14 +64,14 @@ struct GatewayPeers: Sendable {
     mutating func heard(
         from name: String,
         thumbprint: String?,
-        failureReason: Failure?,
+        failure: Failure?,
         at now: Int64
     )
         -> Bool
     {
         guard peers[name] != nil || peers.count < Self.limit else { return false }
         peers[name, default: Peer(firstSeen: now)].awaitedSince = nil
-        peers[name]?.failureReason = failureReason
+        peers[name]?.failure = failure
         peers[name]?.thumbprint = thumbprint
         return true
     }
@@ -86,7 +86,7 @@ struct GatewayPeers: Sendable {
         let due = peers.filter { name, peer in
             let pause = now - peer.lastExchange
             guard !peer.isCalled else { return false }
-            if peer.failureReason == .silent || peer.failureReason == .otherSecret {
+            if peer.failure == .silent || peer.failure == .otherSecret {
                 return pause >= 10
             }
             if peer.awaitedSince != nil { return pause >= 1 }
@@ -111,22 +111,22 @@ struct GatewayPeers: Sendable {
 
     /// The accounts of the gateways that cannot tell their challenges, by name.
     var absentThumbprints: [String: String] {
-        let silent = peers.filter { $1.failureReason == .silent }.compactMapValues(\.thumbprint)
+        let silent = peers.filter { $1.failure == .silent }.compactMapValues(\.thumbprint)
         return absent.mapValues(\.thumbprint).merging(silent) { $1 }
     }
 
     var isEmpty: Bool { peers.isEmpty }
-    var failureReasons: [String: Failure] { peers.compactMapValues(\.failureReason) }
-    var sharing: [String] { peers.filter { $1.failureReason == nil }.map(\.key) }
+    var failures: [String: Failure] { peers.compactMapValues(\.failure) }
+    var sharing: [String] { peers.filter { $1.failure == nil }.map(\.key) }
 
     /// The gateways that can answer this one's challenges.
     var reachable: [String] {
-        peers.filter { $1.failureReason != .silent && $1.failureReason != .otherSecret }.map(\.key)
+        peers.filter { $1.failure != .silent && $1.failure != .otherSecret }.map(\.key)
     }
 
     /// The gateways whose answer is still awaited.
     var awaited: [String] {
-        peers.filter { $1.awaitedSince != nil && $1.failureReason != .silent }.map(\.key).sorted()
+        peers.filter { $1.awaitedSince != nil && $1.failure != .silent }.map(\.key).sorted()
     }
 
     func isSettled(at now: Int64) -> Bool { now - changed >= Self.settlingTime }

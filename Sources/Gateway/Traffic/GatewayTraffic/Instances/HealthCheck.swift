@@ -103,7 +103,7 @@ final class HealthCheck: Sendable {
         }
         let statuses: [ClosedRange<Int>]? = present.startupStatuses.map { [$0] } ?? check.statuses
         let path: String? = present.startupStatuses == nil ? check.path : "/"
-        guard path != nil || instance.speaksHTTP else { return tcpCheck(present.round, finish) }
+        guard path != nil || instance.speaksHTTP else { return checkByTCP(present.round, finish) }
         let request: UpstreamRequest = client.check(path: path, host: check.host) {
             finish(Self.judge($0, expecting: statuses))
         }
@@ -112,7 +112,7 @@ final class HealthCheck: Sendable {
     }
 
     /// Checks a TCP server, as `TCPCheck` decides.
-    private func tcpCheck(_ round: Int, _ finish: @escaping Finish) {
+    private func checkByTCP(_ round: Int, _ finish: @escaping Finish) {
         let isHidden: Bool = state.withLock { $0.tcp.begin() }
         let request: UpstreamRequest = client.tcpCheck(isHidden: isHidden) { [weak self] event in
             switch event {

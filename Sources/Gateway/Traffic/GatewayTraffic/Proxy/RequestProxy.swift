@@ -146,9 +146,7 @@ package final class RequestProxy: Sendable {
 
     /// Returns when no request waits here for its body, or at `end`.
     package func finishUploads(until end: ContinuousClock.Instant) async {
-        while uploads.isCollecting, .now < end, !Task.isCancelled {
-            try? await Task.sleep(for: .milliseconds(10))
-        }
+        await end.wait { !uploads.isCollecting }
     }
 
     private func begin(

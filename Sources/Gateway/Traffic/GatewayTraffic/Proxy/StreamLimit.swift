@@ -107,9 +107,7 @@ package final class StreamLimit: Sendable {
     /// Returns when the requests that are open now have ended or have become endless, or at `end`.
     package func finishRequests(until end: ContinuousClock.Instant) async {
         totals.isEnding.store(true, ordering: .relaxed)
-        while totals.awaited.load(ordering: .relaxed) > 0, .now < end, !Task.isCancelled {
-            try? await Task.sleep(for: .milliseconds(10))
-        }
+        await end.wait { totals.awaited.load(ordering: .relaxed) <= 0 }
     }
 
     func share(of key: Key) -> Share { shares.object(for: key) { Share(key, among: totals) } }

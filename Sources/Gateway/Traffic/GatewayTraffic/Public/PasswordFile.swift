@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CCrypt
+import GatewayRequests
 import Glibc
 import HTTP1
-import JSONText
 import TextForms
 
 /// The users of a site and the hashes of their passwords, as `htpasswd` writes them.
@@ -61,10 +61,7 @@ package struct PasswordFile: Equatable, Sendable {
 
     /// Takes up to seconds, by design.
     static func verify(_ password: [UInt8], against hash: String) -> Bool {
-        guard let found = Self.hash(password, like: hash), found.count == hash.utf8.count else {
-            return false
-        }
-        return zip(found, hash.utf8).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
+        Self.hash(password, like: hash)?.equalsInConstantTime(ArraySlice(hash.utf8)) ?? false
     }
 
     private static func hash(_ password: [UInt8], like hash: String) -> [UInt8]? {
@@ -85,20 +82,12 @@ package struct PasswordFile: Equatable, Sendable {
     }
 }
 
-/// A user and a password of the scheme Basic (RFC 7617).
-struct Credentials: Hashable, Sendable {
+extension BasicCredentials {
+    /// Bytes of the longest `Authorization` field whose password a site hashes.
     private static let limit: Int = 1_024
 
-    let user: String
-    let password: [UInt8]
-
-    init?(_ fields: HeaderFields) {
-        guard let value = fields[.authorization], value.utf8.count <= Self.limit,
-            value.prefix(6).lowercased() == "basic ",
-            let bytes = Base64.decodeLoosely(String(value.dropFirst(6)).withoutOuterSpace),
-            let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
-        else { return nil }
-        user = String(decoding: bytes[..<colon], as: UTF8.self)
-        password = Array(bytes[(colon + 1)...])
+    init?(ofVisitor fields: HeaderFields) {
+        guard let field = fields[.authorization], field.utf8.count <= Self.limit else { return nil }
+        self.init(field)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import GatewayRequests
 import HTTP1
 import HTTPServer
 import Reactor
@@ -36,7 +37,7 @@ final class PasswordGate: Sendable {
     }
 
     private struct Guess: Hashable, Sendable {
-        let credentials: Credentials
+        let credentials: BasicCredentials
         /// `nil` for an unknown user.
         let hash: String?
     }
@@ -60,7 +61,7 @@ final class PasswordGate: Sendable {
 
     /// Whether these fields have a password of the present file that is right, or is being checked.
     func mayBeRight(_ fields: HeaderFields, in file: PasswordFile) -> Bool {
-        guard let credentials = Credentials(fields) else { return false }
+        guard let credentials = BasicCredentials(ofVisitor: fields) else { return false }
         let guess = Guess(credentials: credentials, hash: file.hash(of: credentials.user))
         return state.withLock { $0.right.contains(guess) || $0.waiting[guess] != nil }
     }
@@ -73,7 +74,7 @@ final class PasswordGate: Sendable {
         at now: Instant = MonotonicClock.now,
         later: (@Sendable (Verdict) -> Void)?
     ) -> Verdict? {
-        guard let credentials = Credentials(fields) else { return .wrong }
+        guard let credentials = BasicCredentials(ofVisitor: fields) else { return .wrong }
         let guess = Guess(credentials: credentials, hash: file.hash(of: credentials.user))
         return state.withLock { state in
             let network: SocketAddress? = Self.network(of: visitor, &state, at: now)

@@ -58,7 +58,9 @@ struct SiteFrontend: Frontend {
 
     /// After a login at `/admin`, a browser sends the password to all of `/` (RFC 7617 §2.2).
     private func hasPasswordOfHost(_ fields: HeaderFields) -> Bool {
-        guard !hostPasswords.isEmpty, let user = Credentials(fields)?.user else { return false }
+        guard !hostPasswords.isEmpty, let user = BasicCredentials(ofVisitor: fields)?.user else {
+            return false
+        }
         return hostPasswords.contains { $0.hash(of: user) != nil }
     }
 
