@@ -3175,7 +3175,7 @@ paths:
                     description: The `orderedFingerprint` until now. Missing for a first certificate.
                   limits:
                     type: array
-                    description: What the order uses of the CA's limits, a sentence each.
+                    description: What the order uses of the CA's limits, and which gateways it does not reach; a sentence each.
                     items: { type: string }
               example:
                 host: example.com

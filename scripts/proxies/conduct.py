@@ -190,6 +190,26 @@ def early_response(_: Application, __: Fronts) -> None:
     assert (client.streams[ending].status, client.streams[ending].reset) == (404, None)
 
 
+def slow_link(application: Application) -> list[str]:
+    """Streams that wait for their turn for over a minute go on, while others make progress."""
+    target, _ = application.expect(Exchange(size=30_000))
+    client = Http2Client(PORT, window=1)
+    downloads = [client.begin(target) for _ in range(90)]
+    uploads = [client.begin("/", method="POST", has_body=True) for _ in range(2)]
+    for number in uploads:
+        client.send(number, b"G")
+    for _ in range(70):
+        client.h2.increment_flow_control_window(100)
+        client.send(uploads[0], b"G")
+        time.sleep(1)
+    client.h2.increment_flow_control_window(1 << 30)
+    for number in uploads:
+        client.h2.end_stream(number)
+    streams = [client.wait(number) for number in downloads + uploads]
+    failed = sum(stream.status != 200 or not stream.is_whole for stream in streams)
+    return [f"{failed} streams of a slow link have failed"] * (failed > 0)
+
+
 SCENARIOS: tuple[Callable[[Application, Fronts], None], ...] = (
     malformed_requests, wrong_lengths, large_heads, resets, floods, stalled_streams,
     streams_of_an_address, early_response, stop)

@@ -48,8 +48,11 @@ def main() -> int:
     application = Application(APPLICATION)
     with contextlib.closing(Fronts(options.programs, folder)) as fronts:
         fronts.start()
-        wrong = run_exchanges(application, range(options.seed, options.seed + options.exchanges))
-        wrong += conduct.run(application, fronts)
+        with ThreadPoolExecutor() as beside:
+            slow_link = beside.submit(conduct.slow_link, application)
+            seeds = range(options.seed, options.seed + options.exchanges)
+            wrong = run_exchanges(application, seeds)
+            wrong += conduct.run(application, fronts) + slow_link.result()
     wrong += [f"the application got a request of nobody: {line!r}" for line in application.strays]
     for fault in wrong:
         print(f"  WRONG: {fault}")

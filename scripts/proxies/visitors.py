@@ -137,13 +137,13 @@ class Stream:
 class Http2Client:
     """One connection, which sends whatever it is told to."""
 
-    def __init__(self, port: int, source: str = "127.0.0.1") -> None:
+    def __init__(self, port: int, source: str = "127.0.0.1", window: int = 1 << 30) -> None:
         self.peer = connect(port, "h2", source)
         self.h2 = h2.connection.H2Connection(h2.config.H2Configuration(
             header_encoding="latin-1", validate_outbound_headers=False,
             normalize_outbound_headers=False, validate_inbound_headers=False))
         self.h2.initiate_connection()
-        self.h2.increment_flow_control_window(1 << 30)
+        self.h2.increment_flow_control_window(window)
         self.streams: dict[int, Stream] = {}
         # The streams whose content gets no new window.
         self.stalled: set[int] = set()

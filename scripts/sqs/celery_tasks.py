@@ -7,6 +7,7 @@ from celery import Celery, Task
 
 app = Celery(broker=os.environ.get("BROKER"))
 app.conf.task_acks_late = True
+app.conf.task_reject_on_worker_lost = True
 # The tasks of a worker that has ended come back within the campaign.
 app.conf.broker_transport_options = {"visibility_timeout": 30}
 

@@ -221,7 +221,10 @@ package final class Gateway: Sendable {
                 group.addTask { await server.finishArrivals(until: end) }
             }
         }
-        await core.node?.requests.finishUploads(until: end)
+        guard let node = core.node, node.requests.isCollectingUploads else { return }
+        // Other gateways must not send requests here for as long as one visitor takes.
+        await node.localServices.drainAll(sparingLast: true)
+        await end.wait { !node.requests.isCollectingUploads }
     }
 
     /// Waits for the open requests to applications, which may need this node to finish.

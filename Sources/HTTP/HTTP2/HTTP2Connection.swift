@@ -133,6 +133,11 @@ package final class HTTP2Connection {
         nghttp2_session_set_local_window_size(session, 0, id, Int32(clamping: bytes))
     }
 
+    /// Whether the client has left room for more of this stream's response.
+    package func hasWindow(for id: StreamID) -> Bool {
+        nghttp2_session_get_stream_remote_window_size(session, id) > 0
+    }
+
     // MARK: Responses
 
     package func sendContinue(on id: StreamID) {

@@ -14,7 +14,7 @@ package final class ServerIdentity: Sendable {
     package let expiry: Int64
     /// From when the renewal of one of those is overdue, in seconds since 1970.
     package let renewal: Int64
-    /// When the server's own certificate is valid.
+    /// When the server's own certificate is valid; that ends early if its issuer expires.
     package let validity: Validity
     /// The DNS names of the certificate, in lower case.
     package let hosts: [String]
@@ -49,7 +49,8 @@ package final class ServerIdentity: Sendable {
         let periods: [Validity] = Self.periods(of: loaded.context)
         expiry = periods.map(\.until).min() ?? 0
         renewal = periods.map(\.renewal).min() ?? 0
-        validity = periods.first ?? Validity(from: 0, until: 0)
+        validity =
+            periods.first?.limited(by: periods.dropFirst().first) ?? Validity(from: 0, until: 0)
         hosts = HostCertificates.names(in: loaded.context)
         authorities = Self.authorities(of: loaded.context)
         asksForCertificates = files.clientAuthorities != nil
@@ -126,10 +127,18 @@ package struct Validity: Sendable {
     package let from: Int64
     package let until: Int64
 
+    package func contains(_ time: Int64) -> Bool { from <= time && time < until }
+
     /// The beginning of the last two weeks, or of the last quarter if that is shorter.
     ///
     /// A fixed time would warn of a certificate for six days from its first second.
     var renewal: Int64 { until - min(Self.longestWarning, max(0, until - from) / 4) }
+
+    /// An issuer that had expired before this certificate began is an old copy, and does not count.
+    func limited(by issuer: Validity?) -> Validity {
+        guard let end = issuer?.until, from < end else { return self }
+        return Validity(from: from, until: min(until, end))
+    }
 }
 
 /// The files that make a server speak TLS.

@@ -15,6 +15,7 @@ struct ModelCA {
     /// What differs from one CA to the other.
     struct Manner {
         var lifetime: Int64 = 90 * 86_400
+        var backdating: Int64 = 3_600
         var validationTime: Int64 = 0
         var signingTime: Int64 = 0
         /// Seconds for which replicas do not know a new object, or show its former status.
@@ -301,7 +302,7 @@ struct ModelCA {
                 host: entry.host,
                 key: String(decoding: key, as: UTF8.self),
                 account: entry.account,
-                validity: now - 3_600..<now - 3_600 + manner.lifetime
+                validity: now - manner.backdating..<now - manner.backdating + manner.lifetime
             )
         )
         spend("certificates of \(entry.host)", 5, 34 * 3_600)

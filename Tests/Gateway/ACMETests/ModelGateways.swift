@@ -192,11 +192,12 @@ final class ModelGateways {
 
     private func fetch(from peer: Gateway, into table: inout CertificateTable) {
         for host in table.wanted(from: peer.name) {
-            guard let offered = peer.table?.hosts[host]?.current?.record else { continue }
+            guard let offered = peer.table?.hosts[host]?.current else { continue }
             let record = CertificateRecord(
-                pem: offered.pem,
+                pem: offered.record.pem,
                 authority: directory,
-                obtained: offered.obtained
+                obtained: offered.record.obtained,
+                sortsAt: offered.summary.sortsAt
             )
             if let held = ca.held(record) { try? table.receive(held, for: host) }
         }

@@ -281,4 +281,44 @@ import Testing
         world.run(for: 65 * Self.day)
         #expect(world.ca.certificates.count == 2 && world.ca.accounts.count == 1)
     }
+
+    @Test func `a certificate that is dated before its predecessor replaces it everywhere`() {
+        let world = ModelGateways(2, hosts: ["a"])
+        world.run(for: 60)
+        world.ca.manner.backdating = 7_200
+        world.change(world.gateways[0]) { $0.requestRenewal(of: "a") }
+        world.run(for: 600)
+        world.crash(world.gateways[0])
+        world.start(world.gateways[0])
+        world.run(for: 600)
+        #expect(world.gateways.map { world.served("a", at: $0)?.record.pem } == ["1", "1"])
+        #expect(world.ca.certificates.count == 2)
+    }
+
+    @Test func `a certificate of a CA whose clock is ahead is served once it has begun`() {
+        let world = ModelGateways(2, hosts: ["a"])
+        world.run(for: 60)
+        world.ca.manner.backdating = -1_800
+        world.change(world.gateways[0]) { $0.requestRenewal(of: "a") }
+        for pem in ["0", "1"] {
+            world.run(for: 1_000)
+            #expect(world.gateways.map { world.served("a", at: $0)?.record.pem } == [pem, pem])
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a request at one gateway ends the older order of another`(isRequestedToo: Bool) {
+        let world = ModelGateways(2, hosts: ["a"])
+        world.ca.manner.signingTime = 300
+        if isRequestedToo { world.change(world.gateways[0]) { $0.requestRenewal(of: "a") } }
+        world.run(for: 100)
+        world.ca.manner.signingTime = 0
+        for gateway in world.gateways where gateway.table?.hosts["a"]?.order == nil {
+            world.change(gateway) { $0.requestRenewal(of: "a") }
+        }
+        for seconds in [10, 1_000] as [Int64] {
+            world.run(for: seconds)
+            #expect(world.gateways.map { world.served("a", at: $0)?.record.pem } == ["1", "1"])
+        }
+    }
 }

@@ -148,7 +148,7 @@ import Testing
 
     @Test(arguments: [
         GatewayFacts.Fault.notReady, .noCertificate, .expired, .untrusted, .maintenance,
-        .noInstance, .other,
+        .noInstance, .notYetValid, .other,
     ])
     func `a site is not well while one of its gateways has a fault`(fault: GatewayFacts.Fault) {
         var facts = facts([member("a"), member("b")])
@@ -224,5 +224,15 @@ import Testing
         let rows = Assessment(facts).promises.filter { $0.subject == "service" }
         #expect(rows.count == 51 && rows[0].name == "s1000" && rows[0].kind == .broken)
         #expect(rows.reduce(0) { $0 + ($1.count ?? 1) } == 1_000)
+    }
+
+    @Test func `a group that is too small is not well while a member has left with unknown tags`() {
+        let group = ["a", "b"].map { member($0, .alive, ["expect": "3"]) }
+        var inside = facts(group)
+        inside.unlistedLeaves = ["c"]
+        #expect(open(inside) == ["unknown redundancy -"])
+        #expect(open(facts(group + [MemberFacts("c", at: "", .left, since: 0)])) == open(inside))
+        inside.members = .known(group + [member("d", .alive, ["expect": "3"])])
+        #expect(open(inside) == [])
     }
 }

@@ -19,4 +19,16 @@ import Testing
         }
         #expect(answers == ["token.account", nil])
     }
+
+    @Test func `challenges are answered for a gateway that has failed, until it is forgotten`() {
+        var peers = GatewayPeers()
+        _ = peers.follow(["a": "1", "b": "1"], left: [], at: 0)
+        for name in ["a", "b"] {
+            _ = peers.heard(from: name, thumbprint: name, failure: nil, at: 0)
+        }
+        _ = peers.follow([:], left: ["a"], at: 1)
+        #expect(peers.absentThumbprints == ["b": "b"])
+        _ = peers.follow([:], left: ["a", "b"], at: 2)
+        #expect(peers.absentThumbprints.isEmpty)
+    }
 }

@@ -6,13 +6,13 @@ import Testing
 
 @testable import GatewayTraffic
 
-@Suite(.scoped) struct HTTP2FarewellTests {
+@Suite(.scoped) struct HTTP2GoawayTests {
     private static func frame(_ kind: UInt8, flags: UInt8 = 0, bytes: Int = 0) -> [UInt8] {
         [0, UInt8(bytes >> 8), UInt8(bytes & 0xFF), kind, flags, 0, 0, 0, 1]
             + Array(repeating: 7, count: bytes)
     }
 
-    @Test func `the farewell comes once, at the first end of a frame outside of headers`() {
+    @Test func `the GOAWAY comes once, at the first end of a frame outside of headers`() {
         var random = SplitMix64(seed: 1)
         for _ in 0..<500 {
             var stream: [UInt8] = Self.frame(4, bytes: 6)

@@ -117,4 +117,13 @@ import Testing
         // The disk's thread may hold the last reference, and then frees the blocks in a later turn.
         try await eventually { () async in disk.fileBytes == 0 }
     }
+
+    @Test(.whenAsked) func `a disk that hangs takes no new body until it responds`() async throws {
+        let (disk, end) = (try disk(blocks: 4), DispatchSemaphore(value: 0))
+        disk.perform { end.wait() }
+        try eventually { disk.isHanging && disk.share == 0 }
+        end.signal()
+        await settle(disk)
+        #expect(disk.share == 2 * Self.block)
+    }
 }

@@ -178,4 +178,11 @@ import Testing
         -----END ENCRYPTED PRIVATE KEY-----
 
         """
+
+    @Test(arguments: [(5, 90), (50, 50), (200, 90)] as [(Int64, Int64)])
+    func `a certificate ends with its issuer, unless that is an old copy`(issuer: Int64, end: Int64)
+    {
+        let own = Validity(from: 10, until: 90)
+        #expect(own.limited(by: Validity(from: 0, until: issuer)).until == end)
+    }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Synchronization
 import TestNodes
 import TestSupport
 import Testing
@@ -54,5 +55,21 @@ import Testing
         let new = try await guest("app", joining: seed)
         try await seed.waits { $0.member(named: "app")?.address == new.boundAddress }
         #expect(new.readiness.nameHolder == nil)
+    }
+
+    @Test func `a node does not join through a member whose table it could not read`() async throws
+    {
+        let connections = Mutex(0)
+        let frozen = try ScriptedServer { connection, _ in
+            connections.withLock { $0 += 1 }
+            try connection.skipUntilClose()
+        }
+        let node = try await Cluster.node("app") {
+            ($0.speaksSerf, $0.lanes, $0.confirmsJoins) = (true, true, true)
+            $0.profile.tcpTimeout = .milliseconds(200)
+        }
+        _ = await node.join([String(frozen.url.dropFirst("http://".count))])
+        try eventually { connections.withLock { $0 } > 0 }
+        #expect(await node.report()?.counters.first { $0.name == "push-pulls-dialled" }?.value == 0)
     }
 }

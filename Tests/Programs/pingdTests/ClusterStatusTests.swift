@@ -2,6 +2,7 @@
 
 import Foundation
 import GatewayAPI
+import TLS
 import TestSupport
 import Testing
 
@@ -43,10 +44,7 @@ import Testing
         let series = #"pingd_findings{code="service-missing",severity="error"} 1"#
         #expect(try gateways[0].ask("GET /metrics").body.contains(series))
 
-        let server = try ScriptedServer { connection, _ in
-            guard (try? connection.head()) != nil else { return }
-            try? connection.send("HTTP/1.1 204 Well\r\n\r\n")
-        }
+        let server = try application()
         let added = ["services", "add", "web/one", server.url, "--url", back.url]
         #expect(try TestProgram("pingctl").run(added).status == 0)
         for node in [back] + gateways { try eventually { try status(node).ok } }
@@ -137,5 +135,60 @@ import Testing
             failures?.map { "\($0.gateway) \($0.member ?? "") \($0.code)" }
                 == ["web2 back status 500", "web1 back status 500"]
         )
+    }
+
+    private func application() throws -> ScriptedServer {
+        try ScriptedServer { connection, _ in
+            guard (try? connection.head()) != nil else { return }
+            try? connection.send("HTTP/1.1 204 Well\r\n\r\n")
+        }
+    }
+
+    @Test func `a site whose instance refuses its gateway is not well before any visitor`() throws {
+        let server = try application()
+        let back = try NodeProcess(
+            "back",
+            ["--service", "web=\(server.url)", "--service-allow", "web=web1"]
+        )
+        let allowed = try gateway("web1", ["--join", back.address]).0
+        try eventually { try status(allowed).ok }
+        _ = try gateway("web2", ["--join", back.address])
+        try eventually { try status(allowed).findings.map(\.code) == ["gateway-refused"] }
+        #expect(try status(back).findings.first?.summary.contains("that web2 would") == true)
+    }
+
+    @Test func `a node that joins after a gateway's stop misses it too`() throws {
+        let server = try application()
+        let first = try gateway("web1", ["--service", "web=\(server.url)"]).0
+        let second = try gateway("web2", ["--join", first.address]).0
+        try eventually {
+            try status(first).promises?.contains { $0.seen.contains("web1 and web2") } == true
+        }
+        try second.stop()
+        let late = try NodeProcess("late", ["--join", first.address])
+        try eventually { try status(late).findings.map(\.code) == ["redundancy-lost"] }
+    }
+
+    @Test func `a gateway whose tags leave no room for its sites is not well`() throws {
+        let filler = String(repeating: "x", count: 440)
+        let node = try gateway("web1", ["--meta", "a=\(filler)"])
+            .0
+        try eventually {
+            try status(node).unchecked?.contains { $0.contains("pingd.sites") } == true
+        }
+    }
+
+    @Test func `a site with only a listener for TLS is not well without its certificate`() throws {
+        let authority = try CertificateAuthority(name: "test", days: 90)
+        let file = try TemporaryFile(authority.issue("b", hosts: "DNS:b.test", days: 60))
+        let server = try application()
+        let node = try NodeProcess(
+            "n",
+            [
+                "--public-listen", "https://\(TestPort.address())", "--publish", "a.test=web",
+                "--public-cert", file.path, "--service", "web=\(server.url)",
+            ]
+        )
+        try eventually { try node.ask("GET /status").body.contains("no certificate for a.test") }
     }
 }

@@ -312,4 +312,31 @@ import Testing
         let result = try TestProgram("pingd").run(["--check-config"] + flags)
         #expect(result.status == 64 && result.errors.contains(words))
     }
+
+    @Test func `a site without its certificate asks for no password in clear text`() throws {
+        let users = try TemporaryFile(
+            "ann:$2y$04$Vs4Ti0XNnMv47vDoc/gKPu9elIJD/bQ8JD2N5csAbyeT4uYKeCkz."
+        )
+        let plain = TestPort.address()
+        _ = try NodeProcess(
+            "n",
+            options(data(), at: plain) + ["--site", "a.test/admin password-file=\(users.path)"]
+        )
+        let statuses = try ["GET /admin", "GET /"].map {
+            try TestConnection(plain, request: $0, host: "a.test").response().status
+        }
+        #expect(statuses == [301, 503])
+    }
+
+    @Test func `the start deletes its own useless files, and no other program's`() throws {
+        let folder = try data(with: "damaged") + "/certificates/"
+        try #"{"domain":"a.org"}"#.write(
+            toFile: folder + "_.a.org.json",
+            atomically: true,
+            encoding: .utf8
+        )
+        _ = try NodeProcess("n", options(folder + "..", hosts: "b.test=web"))
+        try eventually { !FileManager.default.fileExists(atPath: folder + "a.test.json") }
+        #expect(FileManager.default.fileExists(atPath: folder + "_.a.org.json"))
+    }
 }

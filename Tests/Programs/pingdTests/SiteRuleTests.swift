@@ -199,25 +199,31 @@ import Testing
         #expect(realms[0] == realms[2] && realms[0] != realms[1])
     }
 
-    @Test(.whenAsked) func `a short timeout lets an upload pause`() throws {
-        _ = try gateway(TemporaryFile("site: {shop.test: {timeout: 500ms}}"))
-        let client = try TestConnection(
-            address,
-            request: "POST /hang",
-            fields: ["Content-Length: 2"],
-            host: "shop.test"
+    @Test(.whenAsked) func `a short timeout lets any upload pause`() throws {
+        _ = try gateway(
+            TemporaryFile("site: {shop.test: {timeout: 500ms}, a.shop.test: {timeout: 7s}}")
         )
-        try client.send("a")
-        // The stalled request to the same site ends only after the timeout and its margin.
-        let stalled = try TestConnection(
-            address,
-            request: "POST /git",
-            fields: ["Content-Length: 2", "Upload-Offset: 0"],
-            host: "shop.test"
-        )
-        _ = try stalled.response()
-        try client.send("b")
-        #expect(try client.response().status == 504)
+        let clients = try ["X: held", "Upload-Offset: 0"].map {
+            try TestConnection(
+                address,
+                request: "POST /",
+                fields: ["Content-Length: 2", $0],
+                host: "shop.test"
+            )
+        }
+        for client in clients { try client.send("a") }
+        // This takes longer than the short timeout and its margin.
+        #expect(try visit("GET /hang", at: "a.shop.test").status == 504)
+        for client in clients { try client.send("b") }
+        #expect(try clients.map { try $0.response().status } == [200, 200])
+    }
+
+    @Test func `an error gets no header that lets a cache keep it`() throws {
+        let rule = "{header: {Cache-Control: max-age=9, Expires: x}}"
+        _ = try gateway(TemporaryFile("site: {shop.test: \(rule), gone.test: \(rule)}"))
+        #expect(try visit("GET /").fields["cache-control"] == "max-age=9")
+        let error = try visit("GET /", at: "gone.test").fields
+        #expect(error["cache-control"] == "no-store" && error["expires"] == nil)
     }
 
     @Test func `text is compressed, and a stream is not held back`() throws {

@@ -201,4 +201,17 @@ import Testing
         try wait(forHealthy: 2, at: node)
         #expect(Set(try (0..<20).map { _ in try visit(0).instance }).count == 1)
     }
+
+    @Test(.whenAsked) func `a visitor keeps the cookie while its member is only suspect`() throws {
+        let nodes: [NodeProcess] = try cluster("cookie")
+        let atB: String = try cookie(of: "b")
+        nodes[1].program.send(signal: SIGSTOP)
+        defer { nodes[1].program.send(signal: SIGCONT) }
+        func isSuspect() throws -> Bool {
+            try nodes[0].ask("GET /members/second").body.contains(#""state":"suspect""#)
+        }
+        try eventually { try isSuspect() }
+        let page: Page = try visit(0, [atB])
+        #expect(try page.instance == "a" && (page.cookie == nil || !isSuspect()))
+    }
 }

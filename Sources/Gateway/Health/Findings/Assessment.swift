@@ -23,6 +23,7 @@ package struct Assessment: Sendable {
             facts.unseen + (facts.gateways?.unseen ?? [])
             + (facts.viewpoint == .outside ? members?.unseenWork ?? [] : [])
         let redundancy = RedundancyRules(
+            unlistedLeaves: facts.unlistedLeaves,
             members: members ?? [],
             services: facts.services.known ?? [],
             gateways: facts.gateways,

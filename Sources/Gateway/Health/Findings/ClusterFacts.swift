@@ -10,6 +10,8 @@ package struct ClusterFacts: Sendable {
     package var surveyed: [MemberFacts]?
     package var gateways: GatewayFacts?
     package var services: Collected<[ServiceFacts]> = .notAsked
+    /// The members that have left, and that `members` lacks because only their names are known.
+    package var unlistedLeaves: [String] = []
     package var missingRecords = MissingRecords()
     package var queues: Collected<QueueFacts> = .notAsked
     package var rings: Collected<RingFacts> = .notAsked

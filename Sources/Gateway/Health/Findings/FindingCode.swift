@@ -76,6 +76,8 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case journalRestored = "journal-restored"
     case reloadFailed = "reload-failed"
     case accessLogFailing = "access-log-failing"
+    case bufferHangs = "buffer-hangs"
+    case gatewayRefused = "gateway-refused"
     case consumerBehind = "consumer-behind"
     case consumerStuck = "consumer-stuck"
     case messagesLost = "messages-lost"
@@ -263,7 +265,7 @@ extension FindingCode {
         case .nameDelaysAlerts: Row(.warning)
         case .journalFailing: Row(.error)
         case .journalOfOtherMember, .journalRestored: Row(.warning)
-        case .reloadFailed, .accessLogFailing: Row(.warning)
+        case .reloadFailed, .accessLogFailing, .bufferHangs, .gatewayRefused: Row(.warning)
         case .consumerBehind, .consumerStuck: Row(.warning)
         case .messagesLost: Row(.error)
         case .messagesUnread: Row(.warning)

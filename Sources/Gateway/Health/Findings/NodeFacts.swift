@@ -52,6 +52,12 @@ package struct NodeFacts: Sendable {
     /// Whether members have fallen silent lately, which worsens the health score as well.
     package var hasSilentMembers: Bool = false
     package var hasReloadFailed: Bool = false
+    /// Whether the disk for the bodies of slow visitors hangs.
+    package var isBufferHanging: Bool = false
+    /// The gateways that publish a service of this node, and that its rules refuse; by service.
+    package var refusedGateways: [String: [String]] = [:]
+    /// The tags that other members need for their verdict, and that have no room.
+    package var droppedTags: [ReservedTag] = []
     /// Whether the node should hold job queues, and its tags leave no room to say so.
     package var lacksRoomForJobTag: Bool = false
     /// What is wrong with the disk of a node that has given up its queues, like `hangs`.

@@ -19,7 +19,8 @@ enum NodeRules {
         [
             joining(node), address(node), ownState(node), packets(node), descriptors(node),
             certificate(node), messages(node), notificationOrder(node), reload(node),
-            accessLog(node), node.refusedTokens.map { $0.finding(at: node.name) },
+            accessLog(node), buffer(node), refusedGateways(node),
+            node.refusedTokens.map { $0.finding(at: node.name) },
             QueueRules.unannounced(node), QueueRules.ofDisk(node), CertificateRules(node).all,
             node.storage.map { StorageRules($0, node).all } ?? [], TrafficRules(node: node).own,
         ].flatMap { $0 }
@@ -46,6 +47,13 @@ enum NodeRules {
     static func uncheckedWork(_ node: NodeFacts) -> [String] {
         var gaps = CertificateRules(node).unchecked + ExpectationRules(node: node).unchecked
         gaps += TrafficRules(node: node).unchecked + QueueRules.standstills(node)
+        if !node.droppedTags.isEmpty {
+            gaps.append(
+                "The tags of \(node.name) leave no room for "
+                    + "\(node.droppedTags.map(\.rawValue).inWords), so other members cannot tell "
+                    + "what it serves. Shorten its setting meta."
+            )
+        }
         if node.storage?.isComplete == false {
             gaps.append("The journal of \(node.name) has not told what waits in it.")
         }
@@ -76,6 +84,31 @@ enum NodeRules {
                 advice: "Free the disk of that file, or speed up its reader."
             )
         ]
+    }
+
+    private static func buffer(_ node: NodeFacts) -> [FindingBody] {
+        guard node.isBufferHanging else { return [] }
+        return [
+            FindingBody(
+                .bufferHangs,
+                of: node.name,
+                "Uploads and downloads at \(node.name) wait for a disk that does not respond.",
+                advice: "On \(node.name), check the disk of TMPDIR, or else of /var/tmp."
+            )
+        ]
+    }
+
+    private static func refusedGateways(_ node: NodeFacts) -> [FindingBody] {
+        firstFindings(of: node.refusedGateways.sorted { $0.key < $1.key }) { service, gateways in
+            FindingBody(
+                .gatewayRefused,
+                of: node.name,
+                about: service,
+                "\(node.name) refuses the visitors that \(gateways.inWords) would send to the "
+                    + "service \(service).",
+                advice: "On \(node.name), add \(gateways.inWords) to service-allow, and reload."
+            )
+        }
     }
 
     private static func waiting(_ node: NodeFacts, _ address: String) -> FindingBody {

@@ -39,7 +39,9 @@ struct QueueRules {
                     of: node.name,
                     "\(node.name) has left its job queues to other members, because its disk "
                         + "\(trouble).",
-                    advice: "Check the disk of its --data-dir. It takes the queues back by itself."
+                    advice:
+                        "Check the disk of its --data-dir, or make room there. It then takes the queues "
+                        + "back within ten minutes."
                 )
             )
         }
@@ -116,7 +118,7 @@ struct QueueRules {
                     + "failed three times or more.",
                 advice:
                     "Mend the cause; the jobs are tried again until they become dead letters. To "
-                    + "see their errors: pingctl queues jobs \(queue.name) --state delayed.",
+                    + "see their errors: pingctl queues jobs \(queue.name).",
                 evidence: Self.error(of: queue)
             )
         }
@@ -229,7 +231,9 @@ struct QueueRules {
         guard let drained = facts.drained.first else {
             return "Start another node with --data-dir."
         }
-        return "On \(drained), run pingctl queues resume; or start another node with --data-dir."
+        return
+            "On \(drained), run pingctl queues resume, or make room if its disk is full; or start "
+            + "another node with --data-dir."
     }
 
     private var withoutHolder: [FindingBody] {

@@ -18,6 +18,8 @@ struct HolderMailbox: Sendable {
     private(set) var run: UInt64
     private(set) var health = DiskHealth()
     var waiters: [Holder.Ticket: Waiter] = [:]
+    /// The other members whose workers wait for jobs here.
+    var leasers: [Holder.Ticket: String] = [:]
     var isWorking: Bool = false
     /// Whether another transaction must follow, also without inputs.
     var isWoken: Bool = false

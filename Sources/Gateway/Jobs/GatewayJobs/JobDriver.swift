@@ -55,7 +55,8 @@ final class JobDriver: Sendable {
         self.directory = directory
         self.tell = tell
         mailbox = Mutex(HolderMailbox(run: run))
-        store = JobStore(journal)
+        // The file never shrinks, so a disk that jobs have once filled would seem full for good.
+        store = JobStore(journal, exactRoomBelow: 2 * Holder.callBytes)
     }
 
     var trouble: DiskHealth.Trouble? { mailbox.withLock(\.health.trouble) }
@@ -78,10 +79,10 @@ final class JobDriver: Sendable {
             }
             return reply ?? .failed
         }
-        if let caller, case .lease = request.action { mailbox.withLock { $0.sight(caller) } }
-        guard case .reply(let reply, _) = await output(for: { .request(request, $0) }) else {
-            return .failed
-        }
+        let leaser: String? = if case .lease = request.action { caller } else { nil }
+        if let leaser { mailbox.withLock { $0.sight(leaser) } }
+        guard case .reply(let reply, _) = await output(to: leaser, for: { .request(request, $0) })
+        else { return .failed }
         if case .refused(.diskFull, _) = reply { tell(.diskIsFull) }
         return reply
     }
@@ -114,23 +115,44 @@ final class JobDriver: Sendable {
     /// Refuses further copies.
     func retire() { mailbox.withLock { $0.isRetired = true } }
 
-    func membersChanged() { if !mailbox.withLock({ $0.isIdle && !$0.isWorking }) { post(nil) } }
+    func membersChanged() {
+        // The caller is a traffic thread, which must not wait for a list of all members.
+        if !mailbox.withLock(\.leasers.isEmpty) { Task { dismissSilentLeasers() } }
+        if !mailbox.withLock({ $0.isIdle && !$0.isWorking }) { post(nil) }
+    }
+
+    /// A job that went to a frozen member would lie there until the end of its lease.
+    private func dismissSilentLeasers() {
+        let leasers: [Holder.Ticket: String] = mailbox.withLock(\.leasers)
+        let silent = Set(leasers.values).filter {
+            (try? access.roster.member(named: $0))?.state != .alive
+        }
+        for (ticket, member) in leasers where silent.contains(member) { cancel(ticket) }
+    }
 
     /// Returns the holder's output for the ticket; `nil` after a failure or a cancellation.
-    private func output(for input: (Holder.Ticket) -> Holder.Input) async -> Holder.Output? {
+    private func output(to leaser: String? = nil, for input: (Holder.Ticket) -> Holder.Input) async
+        -> Holder.Output?
+    {
         let ticket: Holder.Ticket = mailbox.withLock { $0.nextTicket() }
+        defer { if leaser != nil { mailbox.withLock { $0.leasers[ticket] = nil } } }
         return await withTaskCancellationHandler {
             await withCheckedContinuation { waiter in
                 mailbox.withLock { $0.waiters[ticket] = waiter }
                 guard !Task.isCancelled else { return resume(ticket, with: nil) }
                 guard post(input(ticket)) else { return resume(ticket, with: nil) }
+                if let leaser { mailbox.withLock { $0.leasers[ticket] = leaser } }
                 // The cancellation may have come before the input that it must follow.
                 if Task.isCancelled { post(.cancel(ticket)) }
             }
         } onCancel: {
-            resume(ticket, with: nil)
-            post(.cancel(ticket))
+            cancel(ticket)
         }
+    }
+
+    private func cancel(_ ticket: Holder.Ticket) {
+        resume(ticket, with: nil)
+        post(.cancel(ticket))
     }
 
     private func resume(_ ticket: Holder.Ticket, with output: Holder.Output?) {

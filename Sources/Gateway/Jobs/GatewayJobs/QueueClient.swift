@@ -4,6 +4,7 @@ import GatewayCluster
 package import GatewayRequests
 package import JobQueue
 import Memberlist
+import Reactor
 
 /// Brings the requests of this node's clients to the holders of their queue.
 ///
@@ -22,6 +23,7 @@ package final class QueueClient: Sendable {
     let added = AddedQueues()
     let calls: HolderCalls
     private let pollers = PollingLines()
+    private let stranded = StrandedJobs()
 
     init(_ access: NodeAccess, _ directory: HolderDirectory, _ driver: JobDriver?) {
         self.access = access
@@ -129,6 +131,8 @@ package final class QueueClient: Sendable {
 
     // MARK: Workers
 
+    package typealias Jobs = [JobRequests.Leased]
+
     package struct Wanted: Sendable {
         let limit: Int
         let duration: Duration?
@@ -148,10 +152,36 @@ package final class QueueClient: Sendable {
     }
 
     /// Waits for jobs at whichever member serves the queue; returns none after the wait.
-    package func lease(_ wanted: Wanted, from queue: String) async throws(Problem) -> [JobRequests
-        .Leased]
-    {
+    package func lease(_ wanted: Wanted, from queue: String) async throws(Problem) -> Jobs {
         guard !calls.areLeasesEnded else { throw .stopping() }
+        if let source = stranded.source(of: queue) {
+            if let jobs = await lease(wanted, from: queue, at: source) { return jobs }
+            stranded.note(source: nil, of: queue)
+        }
+        let jobs: Jobs = try await leaseAtHolders(wanted, from: queue)
+        guard jobs.isEmpty, !calls.areLeasesEnded else { return jobs }
+        let members: QueueMembers = try view().members
+        for member in stranded.beginSearch(in: queue, among: members, at: MonotonicClock.now) {
+            guard let jobs = await lease(wanted, from: queue, at: member) else { continue }
+            stranded.note(source: member, of: queue)
+            return jobs
+        }
+        return []
+    }
+
+    /// Asks one member without waiting; `nil` if it gives no job.
+    private func lease(_ wanted: Wanted, from queue: String, at member: String) async -> Jobs? {
+        let request = QueueRequest(wanted.action(waiting: .zero), in: queue)
+        guard !calls.silent.contains(member), !Task.isCancelled,
+            case .leased(let jobs) = await calls.ask(member, request, hasAlternative: true),
+            !jobs.isEmpty
+        else { return nil }
+        if Task.isCancelled { giveBack(jobs.map(\.token), to: queue) }
+        return jobs
+    }
+
+    private func leaseAtHolders(_ wanted: Wanted, from queue: String) async throws(Problem) -> Jobs
+    {
         let end = ContinuousClock.now + wanted.wait
         // "No jobs" is true only if a holder has said so.
         var silentSince = ContinuousClock.now

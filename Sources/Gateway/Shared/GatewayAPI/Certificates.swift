@@ -64,7 +64,7 @@ package struct CertificateRenewalBody: APIBody {
     package var host: String
     /// The `orderedFingerprint` of the certificate that is being replaced.
     package var replaces: String?
-    /// What the order uses of the CA's limits, a sentence each.
+    /// What the order uses of the CA's limits, and which gateways it misses; a sentence each.
     package var limits: [String]
 
     package init(host: String, replaces: String?, limits: [String]) {

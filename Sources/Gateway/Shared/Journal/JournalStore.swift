@@ -213,6 +213,8 @@ package struct JournalOperation<Answer: Sendable>: Sendable {
     let isWriting: Bool
     /// Whether it stores new messages, which must leave the disk's reserve.
     var isAdding: Bool = false
+    /// Below this many bytes, it needs the exact `diskRoom`, and not a quick lower bound.
+    var exactRoomBelow: Int = 0
     let body: @Sendable (inout JournalTransaction) throws(StorageFailure) -> Answer
 
     static func writing(

@@ -66,7 +66,8 @@ final class Writer {
         let isWriting = batch.contains(where: \.isWriting)
         let adding = batch.filter(\.isAdding)
         let bytes = adding.reduce(0) { $0 + $1.bytes }
-        let room = isWriting ? makeRoom(for: bytes) : 0
+        let wanted = bytes + batch.reduce(0) { max($0, $1.exactRoomBelow) }
+        let room = isWriting ? makeRoom(for: wanted) : 0
         if room < bytes, !adding.isEmpty {
             // Frees pages for the next attempt. A failure is the one that is reported anyway.
             if state.backlog.fetched.exceeds(limits.lastPage), (try? requirePlace()) != nil {
@@ -213,6 +214,7 @@ struct QueuedOperation: Sendable {
     let bytes: Int
     let isWriting: Bool
     let isAdding: Bool
+    let exactRoomBelow: Int
     /// When the operation was queued.
     let time: ClockReading
     let run: @Sendable (inout JournalTransaction) throws(StorageFailure) -> Completion
@@ -226,6 +228,7 @@ struct QueuedOperation: Sendable {
         bytes = operation.bytes
         isWriting = operation.isWriting
         isAdding = operation.isAdding
+        exactRoomBelow = operation.exactRoomBelow
         self.time = time
         run = { transaction throws(StorageFailure) in
             let answer = try operation.body(&transaction)

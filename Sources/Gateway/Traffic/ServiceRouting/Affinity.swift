@@ -43,9 +43,3 @@ package struct InstanceDigest: Sendable {
         service.score(key.member) &+ Ownership(of: key.member).score((key.id ?? .standard).text)
     }
 }
-
-extension Candidates {
-    package func contains(_ digest: InstanceDigest) -> Bool {
-        all.contains { digest.matches($0.key) }
-    }
-}

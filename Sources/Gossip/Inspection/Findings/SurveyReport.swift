@@ -21,6 +21,8 @@ package struct SurveyReport: Equatable, Sendable {
 
     package var unseen: [String] = []
     package var promises: [PromiseBody] = []
+    /// The members that have left, and of which only the name is known.
+    package var untaggedLeaves: [String] = []
     /// When the last view came, in milliseconds since 1970.
     package let time: Int64
 
@@ -76,6 +78,8 @@ package struct SurveyReport: Equatable, Sendable {
         unchecked = assessment.unchecked
         unseen = assessment.unseen
         promises = assessment.promises
+        untaggedLeaves = survey.members.map(\.member)
+            .filter { $0.state == .left && $0.address == nil }.map(\.name.text)
     }
 
     private static func silent(in survey: ClusterSurvey) -> [DoctorBody.Silent] {

@@ -42,7 +42,7 @@ extension ServerConnection {
     var isPieceWanted: Bool { !reading.isEmpty && reading[0].isWanted }
 
     /// Whether the peer owes bytes of the body.
-    var isPieceAwaited: Bool { isTakingPieces && reading[0].credit > 0 }
+    package var isPieceAwaited: Bool { isTakingPieces && reading[0].credit > 0 }
 
     var pieceDeadline: Instant { lastProgress.later(by: sharedLimits.bodyProgress) }
 

@@ -43,6 +43,9 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     var freeWindow: Int = HTTP2Limits.sharedWindow
     /// Bytes of bodies that their handlers have not taken.
     var heldBytes: Int = 0
+    /// When any stream last got content from the client, and last sent some.
+    private(set) var lastContent: Instant = .origin
+    private(set) var lastSent: Instant = .origin
     private(set) var isNew: Bool = true
     private var streams: [StreamID: HTTP2Stream] = [:]
     /// The streams whose body is being dropped, with the time of their reset.
@@ -109,9 +112,13 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
             case .request(let id, let head, let hasBody):
                 // A request that was reset within the same bytes costs no work.
                 if connection.isOpen(id) { begin(id, head, hasBody: hasBody) }
-            case .content(let id, let content): streams[id]?.receive(content)
+            case .content(let id, let content):
+                lastContent = now
+                streams[id]?.receive(content)
             case .end(let id, let trailers): streams[id]?.receive(trailers: trailers)
-            case .sent(let id, let count): streams[id]?.noteSent(count)
+            case .sent(let id, let count):
+                lastSent = now
+                streams[id]?.noteSent(count)
             case .answeredEarly(let id):
                 discarded[id] = now + Self.discardTime
                 connection.setWindow(of: id, to: HTTP2Limits.sharedWindow)
@@ -367,10 +374,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     }
 
     func cutOff() {
-        for exchange in streams.values.compactMap(\.exchange) {
-            exchange.deadline = now
-            exchange.checkDeadline(at: now)
-        }
+        for exchange in streams.values.compactMap(\.exchange) { exchange.cutOff() }
     }
 
     private func linger() throws(Errno) {

@@ -7,6 +7,9 @@ import Reactor
 
 /// One request on a connection with HTTP/2, for the same handler as a request of HTTP/1.1.
 final class HTTP2Stream: ExchangeOwner {
+    /// How often `bodyProgress` an upload may wait behind the others of its connection.
+    private static let longestQueueing: Int = 20
+
     private let id: HTTP2Connection.StreamID
     private let session: HTTP2Session
     private let head: RequestHead
@@ -23,6 +26,8 @@ final class HTTP2Stream: ExchangeOwner {
     private var extraWindow: Int = 0
     /// When the client last sent a byte of the body, or was asked for one.
     private var lastContent: Instant
+    /// The same for the uploads that this one waits behind.
+    private var lastTurn: Instant = .origin
     /// Bytes of the response that are in no frame yet, and since when none has gone.
     private var unsent: Int = 0
     private var lastSent: Instant
@@ -194,20 +199,28 @@ final class HTTP2Stream: ExchangeOwner {
         let limits: HTTPLimits = server.limits.values
         var next: Instant = exchange?.deadline ?? .distantFuture
         if unsent > 0 { next = min(next, lastSent + limits.writeStall) }
-        if isAwaitingContent { next = min(next, lastContent + limits.bodyProgress) }
+        if isAwaitingContent { next = min(next, contentDeadline) }
         return next == .distantFuture ? nil : next
     }
 
-    private var isAwaitingContent: Bool { exchange != nil && trailers == nil && credit ?? 0 > 0 }
+    var isAwaitingContent: Bool { exchange != nil && trailers == nil && credit ?? 0 > 0 }
+
+    private var contentDeadline: Instant {
+        let limit: Duration = server.limits.values.bodyProgress
+        return min(max(lastContent, lastTurn) + limit, lastContent + limit * Self.longestQueueing)
+    }
 
     func endWhatIsOverdue() {
         guard !isReset else { return }
+        // On a slow link, a stream's turn can be minutes away while the connection makes progress.
+        lastTurn = session.lastContent
+        if unsent > 0, connection.hasWindow(for: id) { lastSent = max(lastSent, session.lastSent) }
         let limits: HTTPLimits = server.limits.values
         if unsent > 0, lastSent + limits.writeStall <= now {
             server.counters.count { $0.writeStalls += 1 }
             return reset(.cancelled, .notReading)
         }
-        guard isAwaitingContent, lastContent + limits.bodyProgress <= now else {
+        guard isAwaitingContent, contentDeadline <= now else {
             return exchange?.checkDeadline(at: now) ?? ()
         }
         guard exchange?.hasBegun == false else { return reset(.cancelled, .stalled) }

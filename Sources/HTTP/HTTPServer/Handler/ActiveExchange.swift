@@ -7,6 +7,8 @@ import Reactor
 /// Carries out the actions of an `ActiveExchange`: a connection of HTTP/1.1, or a stream of HTTP/2.
 protocol ExchangeOwner: AnyObject {
     func perform(_ entries: ArraySlice<ActionQueue.Entry>, of exchange: ActiveExchange)
+    /// Whether the client owes bytes of its body, for which the owner has a deadline of its own.
+    var isAwaitingContent: Bool { get }
     /// See `StreamedClient`.
     var takesDirectContent: Bool { get }
     var directSocket: Int32? { get }
@@ -58,7 +60,14 @@ final class ActiveExchange: StreamedClient {
 
     func checkDeadline(at now: Instant) {
         guard let deadline, deadline <= now else { return }
-        self.deadline = nil
+        // The timeout is the handler's, so it does not run while the client pauses.
+        if !isUpgraded, owner?.isAwaitingContent == true { return progress(at: now) }
+        cutOff()
+    }
+
+    /// Has the handler end the request now.
+    func cutOff() {
+        deadline = nil
         receive(.overdue)
     }
 

@@ -101,7 +101,6 @@ extension Session {
         if let pending, case .later(_, let onDeadline) = pending.kind {
             answer(pending, with: onDeadline())
         }
-        exchange?.deadline = now
-        exchange?.checkDeadline(at: now)
+        exchange?.cutOff()
     }
 }

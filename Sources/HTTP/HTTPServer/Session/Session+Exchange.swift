@@ -31,6 +31,7 @@ extension Session: ExchangeOwner {
         perform(actions.map { (exchange, $0) }[...], of: exchange)
     }
 
+    var isAwaitingContent: Bool { connection.isPieceAwaited }
     var takesDirectContent: Bool { !socket.isSecure && connection.takesDirectContent }
     var directSocket: Int32? {
         takesDirectContent && connection.unsentCount == 0 ? socket.number : nil

@@ -13,6 +13,9 @@ import Wire
 /// the one that is refused. The name of a pingd node that does not answer is not protected: that
 /// may be this node before a restart at another address.
 final class NameGuard {
+    /// Agents that are asked for a former member, one after the other, until one answers.
+    private static let askedAgents: Int = 3
+
     private unowned let node: NodeLoop
 
     init(_ node: NodeLoop) { self.node = node }
@@ -29,35 +32,47 @@ final class NameGuard {
     var looksBeforeJoining: Bool { node.settings.speaksSerf && isNewcomer }
 
     /// Reads a member's table, and calls `join` unless an agent has the name, running or not.
-    func look(at address: SocketAddress?, thenJoin join: @escaping () -> Void) {
-        node.tables.read(at: address) { [weak self] table in
+    ///
+    /// If the member does not answer, nothing is known of the name, and the join must `fail`.
+    func look(
+        at address: SocketAddress?,
+        thenJoin join: @escaping () -> Void,
+        orFail fail: @escaping (StreamFailure, _ isConnected: Bool) -> Void
+    ) {
+        node.tables.read(at: address, within: node.settings.profile.tcpTimeout) { [weak self] in
             guard let self else { return }
             defer { node.scheduleFlush() }
+            if case .unanswered(let failure, let isConnected) = $0 {
+                return fail(failure, isConnected)
+            }
             let name: MemberName = node.participant.name
-            guard let table, let state = try? ExchangedState(userState: table.userState),
+            guard case .table(let table) = $0,
+                let state = try? ExchangedState(userState: table.userState),
                 state.statusTimes[name] != nil
             else { return join() }
             if let entry = table.nodes.first(where: { $0.name == name }) {
                 if !yields(toMemberAt: entry.endpoint, with: entry.metadata) { join() }
             } else {
-                askAgent(in: table, state, thenJoin: join)
+                let agents: [PushNodeState] = table.nodes.filter {
+                    $0.state == MemberState.alive.rawValue && !Member.isPingd($0.metadata)
+                }
+                ask(agents.shuffled().prefix(Self.askedAgents), state, thenJoin: join)
             }
         }
     }
 
     /// Asks for a former member that only Serf's state names, without its address and tags.
-    private func askAgent(
-        in table: PushPull,
+    private func ask(
+        _ agents: ArraySlice<PushNodeState>,
         _ state: ExchangedState,
         thenJoin join: @escaping () -> Void
     ) {
-        let agents: [PushNodeState] = table.nodes.filter {
-            $0.state == MemberState.alive.rawValue && !Member.isPingd($0.metadata)
-        }
-        guard let agent = agents.randomElement() else { return join() }
+        guard let agent = agents.first else { return join() }
         node.serf.askForNameHolder(at: agent.endpoint, after: state) { [weak self] holder in
             guard let self else { return }
-            guard let holder, holder.name == node.participant.name else { return join() }
+            guard let holder, holder.name == node.participant.name else {
+                return ask(agents.dropFirst(), state, thenJoin: join)
+            }
             if !yields(toMemberAt: holder.endpoint, with: Tags.encoded(holder.tags)) { join() }
         }
     }

@@ -38,8 +38,14 @@ final class OutboundStreams {
         guard purpose == .pushPull(join: true), node.nameGuard.looksBeforeJoining else {
             return dial(id, to: endpoint, purpose)
         }
-        node.nameGuard.look(at: node.zones.socketAddress(of: endpoint)) { [weak self] in
+        let peer: SocketAddress? = node.zones.socketAddress(of: endpoint)
+        node.nameGuard.look(at: peer) { [weak self] in
             self?.dial(id, to: endpoint, purpose)
+        } orFail: { [weak self] failure, isConnected in
+            self?.fail(
+                Exchange(id: id, peer: peer, bytesRead: 0, isConnected: isConnected),
+                failure
+            )
         }
     }
 

@@ -256,7 +256,7 @@ struct ResumeQueuesCommand: NodeCommand {
         }
         guard !answer.body.holding else { return .done }
         session.console.complain(
-            "this node cannot hold queues; it needs pingd --data-dir and lanes"
+            "this node cannot hold queues; it needs pingd --data-dir, lanes and room on its disk"
         )
         return .no
     }

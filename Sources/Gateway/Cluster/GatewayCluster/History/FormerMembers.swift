@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import DequeModule
+import Findings
 import GatewayRequests
 import Journal
 import LinkDiagnosis
@@ -70,6 +71,10 @@ package struct FormerMembers: Sendable {
 
     private(set) var entries: [String: Entry] = [:]
     var retention: Retention
+    /// When this node heard of each member that left before it joined, and whose tags it lacks.
+    ///
+    /// These members are not listed, but a group may miss them.
+    private var unlistedLeaves: [String: Int64] = [:]
     /// The entries by their ending, the oldest first; some of the places are outdated.
     private(set) var order: [Ending: Deque<Place>] = [:]
     /// Members that are alive again, whom the next snapshot shows as such.
@@ -83,6 +88,7 @@ package struct FormerMembers: Sendable {
     mutating func insert(_ entry: Entry) {
         let name = entry.member.name
         entries[name] = entry
+        unlistedLeaves[name] = nil
         returned.remove(name)
         present.remove(name)
         let before: Int? = order[entry.ending]?.lastIndex { $0.endedAt <= entry.endedAt }
@@ -101,6 +107,7 @@ package struct FormerMembers: Sendable {
         guard !present.contains(told.name) else { return false }
         let known: Entry? = entries[told.name]
         guard told.state == .dead else {
+            if known == nil, expected == nil { return adopt(unseenLeave: end, at: now) }
             let isUnseen: Bool =
                 known?.ending == .died
                 && (known?.member.address == "" || known?.cause == MemberCause.notReturned.rawValue)
@@ -125,6 +132,33 @@ package struct FormerMembers: Sendable {
         return true
     }
 
+    /// Lists a member that has only stopped, since a site, a service or a group may miss it.
+    private mutating func adopt(unseenLeave end: Told, at now: ClockReading) -> Bool {
+        let told: Member = end.member
+        guard end.hasLastTags else {
+            if unlistedLeaves.count < Self.limit { unlistedLeaves[told.name] = now.steady }
+            return false
+        }
+        unlistedLeaves[told.name] = nil
+        guard !MemberTags(inMetadata: told.metadata).isRetired, entries.count < Self.limit else {
+            return false
+        }
+        let passed: Int64 = max(0, now.wall - told.sinceUnixMilliseconds)
+        insert(Entry(told, cause: end.cause, .left, at: now.steady - passed))
+        return true
+    }
+
+    /// Returns whether the member was among `unlistedLeaves`.
+    @discardableResult
+    mutating func forget(unlisted name: String) -> Bool {
+        unlistedLeaves.removeValue(forKey: name) != nil
+    }
+
+    /// The names of `unlistedLeaves` whose time is not over.
+    func unlistedLeaves(at now: Int64) -> [String] {
+        unlistedLeaves.filter { .milliseconds(now - $0.value) < retention.left }.keys.sorted()
+    }
+
     /// Why the member died; `nil` if it has not, or has been alive since.
     func causeOfDeath(of name: String) -> String? {
         guard let entry = entries[name], !returned.contains(name) else { return nil }
@@ -135,6 +169,7 @@ package struct FormerMembers: Sendable {
     /// missing in between.
     mutating func welcome(_ name: String) {
         present.insert(name)
+        unlistedLeaves[name] = nil
         if entries[name] != nil { returned.insert(name) }
     }
 

@@ -191,6 +191,7 @@ package final class MemberHistory: Sendable {
     package func hide(_ name: String, isPruned: Bool) {
         let now = clock().steady
         let isNews = state.withLock { state in
+            state.former.forget(unlisted: name)
             guard let entry = state.former.entries[name], entry.ending != .removed,
                 isPruned || !entry.hasCrashed
             else { return false }
@@ -280,6 +281,11 @@ package final class MemberHistory: Sendable {
         state.withLock { $0.former.entries }
     }
 
+    /// The members that left before this node joined, and whose last tags it does not know.
+    package var unlistedLeaves: [String] {
+        state.withLock { $0.former.unlistedLeaves(at: clock().steady) }
+    }
+
     /// Whether this node has seen the member die, so that its last tags may never have come.
     func hasDied(_ name: String) -> Bool {
         state.withLock { $0.former.causeOfDeath(of: name) != nil }
@@ -291,12 +297,8 @@ package final class MemberHistory: Sendable {
         let (observations, lastAnswer) = state.withLock { state in
             (state.troubles.observations, state.lastAnswer)
         }
-        var troubles: [String: [MemberObservation]] = [:]
-        for (name, known) in observations {
-            let current = MemberTroubles.current(known, lastAnswer(name))
-            if !current.isEmpty { troubles[name] = current }
-        }
-        return troubles
+        let current = observations.map { ($0, MemberTroubles.current($1, lastAnswer($0))) }
+        return Dictionary(uniqueKeysWithValues: current.filter { !$1.isEmpty })
     }
 
     /// The newest entries about a member, the newest first.
@@ -323,7 +325,9 @@ package final class MemberHistory: Sendable {
 
     /// Removes a former member, so that it is not shown any more.
     package func remove(_ name: String, from roster: MemberSnapshot) -> Removal {
-        guard let member = roster.member(named: name) else { return .unknown }
+        guard let member = roster.member(named: name) else {
+            return state.withLock { $0.former.forget(unlisted: name) } ? .removed : .unknown
+        }
         guard member.state == .dead || member.state == .left else { return .alive }
         let now = clock().steady
         state.withLock { state in

@@ -66,6 +66,9 @@ package final class Roster: Sendable {
         member.state == .dead || member.state == .left && history.hasDied(member.name)
     }
 
+    /// The members that died, left or were forgotten, by their names.
+    package var formerMembers: [String: FormerMembers.Entry] { history.formerMembers }
+
     /// All members, in any state; throws while the node has not found its cluster.
     package func complete() throws(Problem) -> MemberSnapshot {
         let roster = soFar

@@ -177,6 +177,12 @@ package struct OwnMetadata: Equatable, Sendable {
     /// Whether other members learn that this node has a disk for jobs.
     package var announcesJobs: Bool { announceable[.jobs] != nil }
 
+    /// Those of `tags` that are set, and have no room.
+    package func dropped(of tags: [ReservedTag]) -> [ReservedTag] {
+        let announced: OwnMetadata = announceable
+        return tags.filter { self[$0] != nil && announced[$0] == nil }
+    }
+
     /// The bytes by which the operator's tags can grow; the services give way to them.
     var leftBytes: Int { max(0, Self.limitBytes - announceable.leastBytes) }
 

@@ -7,6 +7,7 @@ package struct GatewayFacts: Sendable {
         case notReady = "not-ready"
         case noCertificate = "no-certificate"
         case expired
+        case notYetValid = "not-yet-valid"
         case untrusted
         case maintenance
         case noInstance = "no-instance"
@@ -44,6 +45,15 @@ package struct GatewayFacts: Sendable {
     package var age: Duration = .zero
 
     package init() {}
+
+    /// The gateways that publish each service.
+    package var publishers: [String: Set<String>] {
+        sites.values.reduce(into: [:]) { publishers, site in
+            for service in site.services {
+                publishers[service, default: []].formUnion(site.gateways)
+            }
+        }
+    }
 
     /// What some gateways cannot tell, a sentence at most.
     var unseen: [String] {
@@ -105,6 +115,7 @@ extension GatewayFacts.Fault {
         case .notReady: "\(gateway) is not ready for visitors."
         case .noCertificate: "\(gateway) has no certificate for \(host) yet."
         case .expired: "The certificate of \(host) at \(gateway) has expired."
+        case .notYetValid: "The certificate of \(host) is not yet valid by the clock of \(gateway)."
         case .untrusted: "Browsers do not trust the certificate of \(host) at \(gateway)."
         case .maintenance: "\(host) is in maintenance at \(gateway), but not at every gateway."
         case .noInstance: "\(gateway) reaches no healthy instance for \(host)."

@@ -14,6 +14,8 @@ struct RedundancyRules {
     private(set) var promises: [PromiseCheck] = []
     private(set) var findings: [FindingBody] = []
     private let members: [MemberFacts]
+    /// The members that have left, and of which only the name is known.
+    private let untagged: [String]
     private let serving: Set<String>
     private let stopped: [String: MemberFacts]
     /// What each stopped member is missed for, like `the site a.test has only web1 left`.
@@ -22,8 +24,16 @@ struct RedundancyRules {
     private var survivors: [String: Set<String>] = [:]
 
     /// `now` is in milliseconds since 1970.
-    init(members: [MemberFacts], services: [ServiceFacts], gateways: GatewayFacts?, at now: Int64) {
+    init(
+        unlistedLeaves: [String],
+        members: [MemberFacts],
+        services: [ServiceFacts],
+        gateways: GatewayFacts?,
+        at now: Int64
+    ) {
         self.members = members
+        untagged =
+            unlistedLeaves + members.filter { $0.state == .left && $0.address.isEmpty }.map(\.name)
         serving = Set(members.filter(\.isServing).map(\.name))
         stopped = Dictionary(members.filter(\.isStopped).map { ($0.name, $0) }) { first, _ in first
         }
@@ -148,6 +158,13 @@ struct RedundancyRules {
                 promises.append(
                     PromiseCheck(.redundancy, nil, .fails, sentence).depending(on: failing)
                 )
+            } else if count < size, let first = untagged.first {
+                let removal: String? = wanted.first?.program().removal(of: first)
+                let seen: String =
+                    "\(sentence) It may miss a member that has left: \(untagged.inWords). Start "
+                    + "that again. If all are gone for good, remove each; for example, "
+                    + "\(removal.map { "remove \(first) with \($0)" } ?? forgetting(first))."
+                promises.append(PromiseCheck(.redundancy, nil, .unknown, seen))
             } else {
                 promises.append(PromiseCheck(.redundancy, nil, .holds, sentence))
                 if count < size { findings.append(Self.shortfall(sentence)) }

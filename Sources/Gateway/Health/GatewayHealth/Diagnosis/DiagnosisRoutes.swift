@@ -55,7 +55,8 @@ package struct DiagnosisRoutes: NodeFeature {
             expected: expected,
             gateways: gateways,
             certificates: certificates,
-            tokens: tokens
+            tokens: tokens,
+            editor: editor
         )
         findings = OwnFindings(selfCheck, editor: editor)
         timer = SelfCheckTimer(findings, interval: settings.selfCheckInterval)

@@ -43,12 +43,15 @@ struct SelfCheck: Sendable {
         /// What the other members have found, if they were asked.
         var reports: MemberReports?
         var tags = ParsedTags()
+        /// The members that left before this node joined, and whose tags it does not know.
+        var unlistedLeaves: [String] = []
 
         /// Returns this node's facts; `areTested` says that `links` come from the doctor's test.
         func facts(links: [FindingBody], areTested: Bool) -> ClusterFacts {
             var facts = ClusterFacts(from: .inside)
             let suspects: [MemberFacts] = report.unlistedSuspects.map { MemberFacts($0) }
             facts.members = .known(roster.facts(with: tags) + suspects)
+            facts.unlistedLeaves = unlistedLeaves
             facts.time = WallClock.microseconds / 1_000
             let lastAnswer: Instant? = report.links.values.compactMap(\.lastAnswer).max()
             if let lastAnswer, !roster.otherLiveMembers.isEmpty {
@@ -98,6 +101,7 @@ struct SelfCheck: Sendable {
     let gateways: SiteSurvey
     let certificates: CertificateDriver
     let tokens: RefusedTokens
+    let editor: MetadataEditor
     private let probe = JournalProbe()
 
     func run() async throws(Problem) -> Result {
@@ -131,16 +135,14 @@ struct SelfCheck: Sendable {
         }
         statistics.expectations = expected.all
         statistics.refusedTokens = tokens.persisting(at: MonotonicClock.now)
-        async let sites = gateways.ownFacts()
-        statistics.traffic.standbys = services.failingStandbys
-        statistics.lacksRoomForJobTag = queues.lacksRoomForTag
-        statistics.jobDiskTrouble = queues.diskTrouble
-        statistics.damagedJobs = queues.damagedJobs
+        async let sites = gateways.ownFacts(needsLists: services.hasRules)
+        addOwnParts(to: &statistics)
         async let ownQueues = queues.watch.ownQueues()
         let kept: JournalUsage? = if let journal { await stored(in: journal) } else { nil }
         statistics.add(growth, gauges: CountsByName(values: readings.gauges), kept)
         statistics.add(kept?.takeover, among: roster.snapshot)
         statistics.sites = await sites.sites
+        statistics.refusedGateways = services.refused(among: await sites.gateways.publishers)
         statistics.standstills = await ownQueues?.standstills ?? []
         return Result(
             report: report,
@@ -156,8 +158,18 @@ struct SelfCheck: Sendable {
             unansweredJoins: readiness.hasJoined ? .known(report.unansweredJoins) : .notAsked,
             queues: await ownQueues,
             gateways: await sites.gateways,
-            tags: access.roster.tags
+            tags: access.roster.tags,
+            unlistedLeaves: history.unlistedLeaves
         )
+    }
+
+    private func addOwnParts(to facts: inout NodeFacts) {
+        facts.traffic.standbys = services.failingStandbys
+        facts.isBufferHanging = gateways.isBufferHanging
+        facts.droppedTags = editor.present.dropped(of: [.sites, .stoppedServices])
+        facts.lacksRoomForJobTag = queues.lacksRoomForTag
+        facts.jobDiskTrouble = queues.diskTrouble
+        facts.damagedJobs = queues.damagedJobs
     }
 
     private static func processFacts(_ report: NodeReport) -> NodeFacts {

@@ -36,6 +36,8 @@ struct ObserverDiagnosis: Sendable {
         facts.gaps = round?.lookupFailures ?? []
         if let round, members.isComplete {
             facts.members = .known(members.snapshot.facts(with: roster.tags))
+            let former: [String: FormerMembers.Entry] = roster.formerMembers
+            facts.unlistedLeaves = round.report.untaggedLeaves.filter { former[$0] == nil }
             facts.time = WallClock.microseconds / 1_000
             facts.gossipAge = .milliseconds(facts.time - round.report.time)
             facts.reportAge = facts.gossipAge

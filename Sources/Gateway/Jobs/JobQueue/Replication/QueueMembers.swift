@@ -110,9 +110,9 @@ package struct QueueMembers: Sendable {
 
     package func form(of name: String) -> JobForm { members[name]?.form ?? .second }
 
-    /// The living members of 0.5.0, sorted.
+    /// The members of 0.5.0 that live or are expected back, sorted.
     package var earlier: [String] {
-        members.filter { $1.form == .first && $1.holderState != .away }.keys.sorted()
+        members.filter { $1.form == .first && !$1.isRetired }.keys.sorted()
     }
 
     /// The members that must keep the record of a queue's settings.
@@ -120,7 +120,7 @@ package struct QueueMembers: Sendable {
         Self.owners(2, of: queue, among: holding.filter { form(of: $0) == .second })
     }
 
-    static func owners(_ count: Int, of queue: String, among names: [String]) -> [String] {
+    package static func owners(_ count: Int, of queue: String, among names: [String]) -> [String] {
         Ownership(of: queue).ranking(count, of: names).map { names[$0] }
     }
 

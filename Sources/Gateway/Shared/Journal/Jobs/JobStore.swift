@@ -12,10 +12,15 @@ package final class JobStore: Sendable {
         @Sendable (inout JobRows, _ now: Instant, _ diskRoom: Int) throws(JobRows.Failure) -> Answer
 
     private let journal: JournalStore
+    private let exactRoomBelow: Int
     /// `nil` before the first transaction, and during one.
     private let memory = Mutex<JobMemory?>(nil)
 
-    package init(_ journal: JournalStore) { self.journal = journal }
+    /// - `exactRoomBelow`: with fewer bytes of room, a transaction counts the file's free pages too.
+    package init(_ journal: JournalStore, exactRoomBelow: Int = 0) {
+        self.journal = journal
+        self.exactRoomBelow = exactRoomBelow
+    }
 
     package var limitBytes: Int { journal.limits.queueBytes }
 
@@ -40,7 +45,8 @@ package final class JobStore: Sendable {
     private func operation<Answer: Sendable>(_ work: @escaping Work<Answer>, isWriting: Bool)
         -> JournalOperation<Answer>
     {
-        JournalOperation(bytes: 64, isWriting: isWriting) { [self] journal throws(StorageFailure) in
+        JournalOperation(bytes: 64, isWriting: isWriting, exactRoomBelow: exactRoomBelow) {
+            [self] journal throws(StorageFailure) in
             var rows = try JobRows(journal.connection, memory: memory.withLock { $0.take() })
             defer { memory.withLock { [kept = rows.memory] in $0 = kept } }
             do throws(JobRows.Failure) {

@@ -69,6 +69,16 @@ package struct HostPlan: Sendable {
     /// Another gateway that claims the right to order.
     var rival: String? { peers.filter { $1.orderingSince != nil }.keys.min() }
 
+    /// When another gateway last began an order for an operator's request.
+    var rivalRequest: Int64? {
+        peers.values.filter { $0.isRequested == true }.compactMap(\.orderingSince).max()
+    }
+
+    /// Whether that order is so young that a further request is only a repetition.
+    func hasRecentRequest(at now: Int64) -> Bool {
+        rivalRequest.map { now - $0 < HostState.Claim.repetitionTime } ?? false
+    }
+
     /// The gateway with the newest valid certificate, unless that is the deciding one.
     func source(at now: Int64) -> String? {
         var best: (name: String?, certificate: CertificateSummary?) = (nil, own.certificate)

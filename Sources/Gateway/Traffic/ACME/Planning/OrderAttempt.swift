@@ -15,17 +15,15 @@ package struct OrderAttempt: Sendable {
 
     package let host: String
     private let claim: Int
-    private let passesOverRival: Bool
     private var order: Order?
     /// The key of the certificate, in PEM.
     private var key: String = ""
     private var isValidating: Bool = false
     private var hasCountedCertificate: Bool = false
 
-    init(_ host: String, claim: Int, passesOverRival: Bool) {
+    init(_ host: String, claim: Int) {
         self.host = host
         self.claim = claim
-        self.passesOverRival = passesOverRival
     }
 
     package func isOver(in table: CertificateTable) -> Bool {
@@ -39,7 +37,8 @@ package struct OrderAttempt: Sendable {
         let now = table.now.wall
         let plan = table.learn(about: host)
         guard !isOver(in: table), let state = table.hosts[host] else { return false }
-        return plan.source(at: now) == nil && (passesOverRival || plan.rival == nil)
+        let hasRival: Bool = state.isRequested ? plan.hasRecentRequest(at: now) : plan.rival != nil
+        return plan.source(at: now) == nil && (state.claim?.passesOverRival == true || !hasRival)
             && plan.renewal ?? 0 <= now
             && (state.isRequested || state.history.nextOrder(isResumed: state.order != nil) <= now)
     }
@@ -150,7 +149,7 @@ package struct OrderAttempt: Sendable {
             let isEarly = state.current?.summary.isYoung(at: now.wall) == true
             state.history.succeed(isEarly: isEarly, youth: certificate.summary.youth, at: now.wall)
             state.history.isFirst = state.current == nil ? true : nil
-            state.add(certificate, at: now.wall)
+            state.add(certificate.succeeding(state.current?.summary), at: now.wall)
             state.order = nil
             state.claim = nil
         }

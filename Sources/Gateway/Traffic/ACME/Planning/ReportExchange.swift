@@ -16,6 +16,8 @@ package struct HostEntry: Codable, Equatable, Sendable {
     package var hasOrder: Bool?
     /// When the gateway claimed the right to order; `nil` unless it is at work.
     package var orderingSince: Int64?
+    /// True if an operator has asked for that order.
+    package var isRequested: Bool?
     package var challenge: Challenge?
 
     package init(_ host: String) { self.host = host }

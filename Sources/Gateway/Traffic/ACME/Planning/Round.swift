@@ -76,9 +76,9 @@ package struct Round: Sendable {
 
     private mutating func visit(_ host: String, _ table: inout CertificateTable) {
         let now = table.now
-        let action = table.learn(about: host).action(at: now.wall)
+        let plan = table.learn(about: host)
         guard let state = table.hosts[host] else { return }
-        switch action {
+        switch plan.action(at: now.wall) {
         case .rest(let until):
             wake(after: until - now.wall)
             if state.order != nil { table.update(host) { $0.order = nil } }
@@ -87,6 +87,8 @@ package struct Round: Sendable {
             }
         case .fetch(let peer): sources.insert(peer)
         case .awaitOrder(of: table.name): break
+        case .awaitOrder where state.isRequested && !plan.hasRecentRequest(at: now.wall):
+            propose(host, isOthersTurn: false, passesOverRival: false, table)
         case .awaitOrder:
             guard hasWaited(Self.orderTime, for: host, &table) else { return }
             return propose(host, isOthersTurn: true, passesOverRival: true, table)
@@ -169,17 +171,13 @@ package struct Round: Sendable {
             id: table.claims,
             since: now,
             isUrgent: candidate.isUrgent,
+            isRequested: table.hosts[candidate.host]?.isRequested == true,
+            passesOverRival: candidate.passesOverRival,
             reservesBudget: candidate.needsBudget
         )
         table.update(candidate.host) { $0.claim = claim }
         count(claim, at: now)
-        orders.append(
-            OrderAttempt(
-                candidate.host,
-                claim: claim.id,
-                passesOverRival: candidate.passesOverRival
-            )
-        )
+        orders.append(OrderAttempt(candidate.host, claim: claim.id))
     }
 
     private mutating func begin(_ kind: Inquiry, for host: String, _ table: inout CertificateTable)

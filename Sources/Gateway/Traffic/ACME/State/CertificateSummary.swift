@@ -10,6 +10,8 @@ package struct CertificateSummary: Codable, Equatable, Sendable {
     package let until: Int64
     /// When a gateway got it from the CA.
     package let obtained: Int64
+    /// Takes the place of `from` in `supersedes`, if the CA has dated it before its predecessor.
+    package var sortsAt: Int64?
 
     package init(fingerprint: String, from: Int64, until: Int64, obtained: Int64) {
         self.fingerprint = fingerprint
@@ -31,7 +33,8 @@ package struct CertificateSummary: Codable, Equatable, Sendable {
         guard let other else { return true }
         guard fingerprint != other.fingerprint else { return false }
         // Some CAs begin all certificates of a day at midnight.
-        return (from, obtained, fingerprint) > (other.from, other.obtained, other.fingerprint)
+        return (sortsAt ?? from, obtained, fingerprint)
+            > (other.sortsAt ?? other.from, other.obtained, other.fingerprint)
     }
 
     /// When to renew: within the CA's window, or else after two thirds of the lifetime.
@@ -63,7 +66,7 @@ package struct CertificateSummary: Codable, Equatable, Sendable {
 
     var isWithinLimits: Bool {
         fingerprint.utf8.count == 64 && from < until
-            && [from, until, obtained].allSatisfy(Moment.times.contains)
+            && [from, until, obtained, sortsAt ?? 0].allSatisfy(Moment.times.contains)
     }
 }
 

@@ -150,6 +150,14 @@ package struct CertificateTable: Sendable {
     package mutating func learn(about host: String) -> HostPlan {
         let plan = plan(for: host)
         guard let state = hosts[host], state.isOrdered else { return plan }
+        if plan.rivalRequest.map(state.givesWay) == true {
+            // The operator wants a key that was made after the request.
+            update(host) { state in
+                state.claim = nil
+                state.order = nil
+            }
+            return learn(about: host)
+        }
         let due = plan.renewal.flatMap { $0 <= now.wall ? $0 : nil }
         let isNewlyDue = due != nil && state.current?.renewal ?? 0 > now.wall
         let history = plan.history
@@ -209,7 +217,8 @@ package struct CertificateTable: Sendable {
             let due = min(state.current?.renewal ?? 0, now.wall)
             state.current?.record.dueAt = due
             // A repeated request must not waste the certificate of the first.
-            if let claim = state.claim, now.steady - claim.since.steady < 60,
+            if let claim = state.claim,
+                now.steady - claim.since.steady < HostState.Claim.repetitionTime,
                 state.order?.since ?? .max >= claim.since.wall
             {
                 state.claim?.isHurried = true
@@ -224,6 +233,12 @@ package struct CertificateTable: Sendable {
 }
 
 extension HostState {
+    fileprivate func givesWay(toRequestAt time: Int64) -> Bool {
+        guard let claim else { return order != nil }
+        return claim.isRequested
+            ? time - claim.since.wall >= Claim.repetitionTime : !claim.passesOverRival
+    }
+
     fileprivate mutating func adopt(_ authority: String, isOrdered next: Bool, at now: Moment) {
         if next != isOrdered || authority != self.authority { wantedSince = now.steady }
         turn(to: authority)

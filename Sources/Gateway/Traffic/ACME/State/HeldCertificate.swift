@@ -18,8 +18,11 @@ package struct CertificateRecord: Codable, Equatable, Sendable {
     fileprivate var adviceFailures: Int?
     /// When an operator or another gateway has found that it must be replaced.
     var dueAt: Int64?
+    /// See `CertificateSummary.sortsAt`.
+    fileprivate var sortsAt: Int64?
 
-    package init(pem: String, authority: String, obtained: Int64) {
+    package init(pem: String, authority: String, obtained: Int64, sortsAt: Int64? = nil) {
+        self.sortsAt = sortsAt
         self.pem = pem
         self.authority = authority
         self.obtained = obtained
@@ -63,12 +66,22 @@ package struct HeldCertificate: Equatable, Sendable {
     }
 
     package var summary: CertificateSummary {
-        CertificateSummary(
+        var summary = CertificateSummary(
             fingerprint: fingerprint,
             from: validity.lowerBound,
             until: validity.upperBound,
             obtained: record.obtained
         )
+        summary.sortsAt = record.sortsAt
+        return summary
+    }
+
+    /// The same certificate, which all gateways take for newer than `former`, whatever its dates.
+    func succeeding(_ former: CertificateSummary?) -> HeldCertificate {
+        guard let former, !summary.supersedes(former) else { return self }
+        var successor = self
+        successor.record.sortsAt = (former.sortsAt ?? former.from) + 1
+        return successor
     }
 
     /// When it is to be replaced.
@@ -92,6 +105,7 @@ package struct HeldCertificate: Equatable, Sendable {
     mutating func distrustFuture(at now: Int64) {
         if !(0...now + 86_400).contains(record.obtained) { record.obtained = validity.lowerBound }
         if record.nextAdvice > now + 86_400 { record.nextAdvice = now }
+        if !Moment.times.contains(record.sortsAt ?? 0) { record.sortsAt = nil }
         record.dueAt = record.dueAt.map { min(max(0, $0), now) }
     }
 }

@@ -53,10 +53,16 @@ extension StoredHost {
 package struct HostState: Sendable {
     /// This gateway's right to order, from the round that takes it until the order ends.
     struct Claim: Equatable, Sendable {
+        /// Seconds in which a further request of an operator must not waste this order.
+        static let repetitionTime: Int64 = 60
+
         let id: Int
         /// The time of the wall clock, for the other gateways, and of the steady one.
         let since: Moment
         let isUrgent: Bool
+        /// Whether an operator has asked for the order; it then ends those of other gateways.
+        let isRequested: Bool
+        let passesOverRival: Bool
         /// Whether a new order will be counted in the budget.
         var reservesBudget: Bool
         /// Whether the operator may have mended something since the order began.
@@ -111,12 +117,15 @@ package struct HostState: Sendable {
     }
 
     /// The certificate for visitors: a valid one first, then a trusted one, then the present CA's.
+    ///
+    /// One from a CA whose clock is ahead waits until it has begun.
     package func best(at now: Int64) -> HeldCertificate? {
         guard certificates.count > 1 else { return certificates.first }
         func rank(_ index: Int) -> (Int, Int, Int, Int) {
             let one = certificates[index]
             return (
-                one.summary.isValid(at: now) ? 1 : 0, one.isTrusted ? 1 : 0,
+                !one.summary.isValid(at: now) ? 0 : one.summary.from <= now ? 2 : 1,
+                one.isTrusted ? 1 : 0,
                 one.record.authority == authority ? 1 : 0, index
             )
         }
@@ -207,6 +216,7 @@ package struct HostState: Sendable {
         entry.renewal = current?.renewal
         entry.history = history
         entry.orderingSince = claim?.since.wall
+        entry.isRequested = claim?.isRequested == true ? true : nil
         entry.challenge = claim?.challenge
         // A gateway with a wrong clock or a broken disk would keep the turn, and fail each time.
         let isSick = history.failure.map { $0.remedy == .clock || $0.cause == .local } ?? false

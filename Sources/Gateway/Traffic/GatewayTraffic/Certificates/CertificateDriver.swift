@@ -159,7 +159,7 @@ package final class CertificateDriver: NodeFeature {
         let (isOn, isAlone) = state.read { ($0.settings != nil, $0.peers.isEmpty) }
         let view = directory.follow(isGateway: isOn, isAlone: isAlone, at: Moment.now.steady)
         return state.change(isQuiet: true) { certificates in
-            certificates.follow(isOn ? view.tags : [:], delay: view.delay)
+            certificates.follow(isOn ? view.tags : [:], left: view.left, delay: view.delay)
             certificates.prepareAccount()
             let mayOrder = certificates.delay == nil
             let round = Round(&certificates.table, mayOrder: mayOrder)
@@ -246,10 +246,14 @@ package final class CertificateDriver: NodeFeature {
 
 extension GatewayCertificates {
     /// Takes the tags of the other live gateways, and why there may be more.
-    fileprivate mutating func follow(_ tags: [String: String], delay given: Delay?) {
+    fileprivate mutating func follow(
+        _ tags: [String: String],
+        left: Set<String>,
+        delay given: Delay?
+    ) {
         let now = table.now.steady
         var next = peers
-        let gone = next.follow(tags, at: now)
+        let gone = next.follow(tags, left: left, at: now)
         // A gateway that is gone has left its last history.
         if !gone.isEmpty { for host in table.hosts.keys { table.learn(about: host) } }
         for name in gone { table.reports.forget(name) }

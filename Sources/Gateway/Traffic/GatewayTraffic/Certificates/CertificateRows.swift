@@ -77,14 +77,14 @@ extension GatewayCertificates {
                 facts.failing.append(row)
             }
             guard state.isOrdered else { continue }
-            if shown?.identity.validity.until ?? 0 <= now { facts.awaited.append(host) }
+            if shown?.identity.validity.contains(now) != true { facts.awaited.append(host) }
             // The certificate of a former CA is being replaced, and a failure of that is reported.
             if shown?.isTrusted == false, current != nil { facts.untrusted.append(host) }
         }
         facts.failing.sort { $0.host < $1.host }
         facts.untrusted.sort()
         if !facts.failing.isEmpty { facts.awaited = [] }
-        facts.orderedExpiries = Set(served.values.map(\.identity.expiry))
+        facts.orderedExpiries = Set(served.values.map(\.identity.validity.until))
         facts.storeFailure = storeFailure?.words
         for (peer, failure) in peers.failures {
             let isKnown = failure == .noKey || failure == .otherAuthority

@@ -151,7 +151,8 @@ struct CertificateSharing: Sendable {
         let record = CertificateRecord(
             pem: reply.certificates[host] ?? "",
             authority: reply.authority,
-            obtained: offered.obtained
+            obtained: offered.obtained,
+            sortsAt: offered.sortsAt
         )
         do throws(OrderFailure) {
             let path = state.path(of: host)

@@ -115,10 +115,15 @@ final class CertificateStore: Sendable {
     func sweep(trust: CertificateTrust, keeping isKept: @escaping @Sendable (String) -> Bool) {
         perform { [self] in
             let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-            for host in names.filter({ $0.hasSuffix(".json") }).map({ String($0.dropLast(5)) })
+            for host in names.sorted().filter({ $0.hasSuffix(".json") }).map({
+                String($0.dropLast(5))
+            })
             where !host.contains("+") && !isKept(host) {
                 perform { [self] in
-                    guard let file = read(StoredHost.self, at: path(of: host)) else { return }
+                    // lego keeps files of the same name, without a CA's URL.
+                    guard let file = read(StoredHost.self, at: path(of: host)),
+                        !file.authority.isEmpty
+                    else { return }
                     let ends = certificates(in: file, of: host, trust: trust).map(
                         \.held.summary.until
                     )

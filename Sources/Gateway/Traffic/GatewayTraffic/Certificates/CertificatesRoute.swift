@@ -46,7 +46,13 @@ struct CertificatesRoute: Sendable {
         let body: CertificateRenewalBody? = driver.state.change { certificates in
             certificates.table.learn(about: host)
             guard let state = certificates.table.hosts[host], state.isOrdered else { return nil }
-            let limits = state.limits(at: certificates.table)
+            var limits = state.limits(at: certificates.table)
+            if case let apart = certificates.facts.unshared.keys.sorted(), !apart.isEmpty {
+                limits.append(
+                    "The certificate will not reach \(apart.inWords); renew there too, or see "
+                        + "pingctl status for why."
+                )
+            }
             certificates.table.requestRenewal(of: host)
             return CertificateRenewalBody(
                 host: host,

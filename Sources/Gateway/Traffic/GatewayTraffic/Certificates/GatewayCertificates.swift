@@ -22,7 +22,7 @@ struct GatewayCertificates: Sendable {
 
         /// Higher is better.
         fileprivate func rank(at now: Int64) -> Int {
-            (now < identity.validity.until ? 2 : 0) + (isTrusted ? 1 : 0)
+            (identity.validity.contains(now) ? 2 : 0) + (isTrusted ? 1 : 0)
         }
     }
 

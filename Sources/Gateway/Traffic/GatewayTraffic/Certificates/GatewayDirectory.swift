@@ -11,6 +11,8 @@ final class GatewayDirectory: Sendable {
     struct View: Sendable {
         /// The tags of the other live gateways.
         var tags: [String: String] = [:]
+        /// The members that have left or were forgotten, and so are not beyond a partition.
+        var left: Set<String> = []
         /// Why there may be more.
         var delay: GatewayCertificates.Delay?
     }
@@ -58,6 +60,7 @@ final class GatewayDirectory: Sendable {
     /// `now` is in seconds of the steady clock.
     func follow(isGateway: Bool, isAlone: Bool, at now: Int64) -> View {
         var view = View(tags: gateways)
+        view.left = Set(roster.formerMembers.filter { $1.ending != .died }.keys)
         let own = view.tags.removeValue(forKey: roster.localName)
         let readiness = roster.readiness
         return state.withLock { state in

@@ -37,14 +37,18 @@ struct GatewayPeers: Sendable {
     private var changed: Int64 = 0
 
     /// Takes the tags of the live gateways, and returns the names of those that are gone.
-    mutating func follow(_ tags: [String: String], at now: Int64) -> [String] {
+    ///
+    /// No challenge is answered for those that have `left`: their accounts may be in other hands.
+    mutating func follow(_ tags: [String: String], left: Set<String>, at now: Int64) -> [String] {
         let gone = peers.filter {
             tags[$0] == nil && ($1.tag != nil || now - $1.firstSeen > Self.answerTime)
         }
-        absent = absent.filter { tags[$0] == nil && now - $1.since < Self.absenceTime }
         for (name, peer) in gone {
             peers[name] = nil
             if absent.count < Self.limit { absent[name] = peer.thumbprint.map { ($0, now) } }
+        }
+        absent = absent.filter {
+            tags[$0] == nil && !left.contains($0) && now - $1.since < Self.absenceTime
         }
         for (name, tag) in tags.sorted(by: <) where peers[name]?.tag != tag {
             if let peer = peers[name], peer.tag == nil {

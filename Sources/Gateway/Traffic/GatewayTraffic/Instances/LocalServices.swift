@@ -25,6 +25,8 @@ package final class LocalServices: NodeFeature {
         var mismatched: Set<String> = []
         var announced: [ServiceOffer] = []
         var isLeaving: Bool = false
+        /// The services that serve on for the moment, although the node is leaving.
+        var spared: Set<ServiceName> = []
         var waiters: [UInt64: (condition: Condition, wake: AsyncStream<Void>.Continuation)] = [:]
         var lastWaiter: UInt64 = 0
     }
@@ -222,7 +224,9 @@ package final class LocalServices: NodeFeature {
         var table: InstanceTable = changed
         let now: Instant = MonotonicClock.now
         for instance in table.all
-        where state.isLeaving && instance.drain == nil && instance.name != .upstream {
+        where state.isLeaving && instance.drain == nil && instance.name != .upstream
+            && !state.spared.contains(instance.name.service)
+        {
             table[instance.name]?.drain = .asked(persists: false)
         }
         table.advance(to: now)
@@ -272,9 +276,13 @@ package final class LocalServices: NodeFeature {
     }
 
     /// Takes all instances out before the node leaves, and waits until the members have heard it.
-    package func drainAll() async {
+    ///
+    /// With `sparingLast`, the services that no other member can take over stay.
+    package func drainAll(sparingLast: Bool = false) async {
+        let last: Set<ServiceName> = roster.servicesSoFar.names(withNoOtherThan: roster.localName)
         let hasServices: Bool = state.withLock { state in
             state.isLeaving = true
+            state.spared = sparingLast ? last : []
             return !state.announced.isEmpty
         }
         guard hasServices else { return }
@@ -320,6 +328,14 @@ package final class LocalServices: NodeFeature {
             throw deny(caller, by: other, "another service at the same address")
         }
         return request
+    }
+
+    package var hasRules: Bool { state.withLock { $0.access?.rules.isEmpty == false } }
+
+    /// Returns those of each service's callers that the rules would refuse.
+    package func refused(among callers: [String: Set<String>]) -> [String: [String]] {
+        let (access, table) = state.withLock { ($0.access, $0.table) }
+        return access?.refused(among: callers, at: table, roster) ?? [:]
     }
 
     private func absence(of service: ServiceName) -> ProxyRefusal {

@@ -2,6 +2,7 @@
 
 import GatewayCluster
 import HTTPClient
+import Memberlist
 import Reactor
 import ServiceRouting
 
@@ -50,6 +51,29 @@ struct ServiceAccess: Equatable, Sendable {
         inherited[ObjectIdentifier(application)]?.first {
             rules[$0]?.allows(member, in: roster) == false
         }
+    }
+
+    /// Returns those of each service's living callers that one of its instances would refuse.
+    func refused(among callers: [String: Set<String>], at table: InstanceTable, _ roster: Roster)
+        -> [String: [String]]
+    {
+        var refused: [String: Set<String>] = [:]
+        for instance in table.all
+        where instance.drain == nil && instance.serving.definition.speaksHTTP {
+            let service: ServiceName = instance.name.service
+            let living = callers[service.text]?.filter {
+                (try? roster.member(named: $0))?.state == .alive
+            }
+            for caller in living ?? []
+            where !allows(caller, to: service, speaksHTTP: true, roster)
+                || instance.applications.contains(where: {
+                    sharedRule(against: caller, at: $0, roster) != nil
+                })
+            {
+                refused[service.text, default: []].insert(caller)
+            }
+        }
+        return refused.mapValues { $0.sorted() }
     }
 
     /// The rules without an instance, and the HTTP services without a rule, if there are both.

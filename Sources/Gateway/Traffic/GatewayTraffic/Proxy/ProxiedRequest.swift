@@ -235,7 +235,10 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         case .proceed:
             body.proceed()
             requestContent()
-        case .room: requestContent()
+        case .room:
+            // An application that still reads a body which was held here is not late.
+            if body.hasEnded, attempt?.transport.held ?? 0 > 0 { client?.perform(.want(0)) }
+            requestContent()
         case .stopped:
             attempt?.takesBody = false
             requestContent()

@@ -144,10 +144,11 @@ package final class RequestProxy: Sendable {
         }
     }
 
-    /// Returns when no request waits here for its body, or at `end`.
-    package func finishUploads(until end: ContinuousClock.Instant) async {
-        await end.wait { !uploads.isCollecting }
-    }
+    /// Whether a request waits here for its body.
+    package var isCollectingUploads: Bool { uploads.isCollecting }
+
+    /// Whether the disk for slow visitors hangs.
+    var isBufferHanging: Bool { disk.isHanging }
 
     private func begin(
         _ accepted: Accepted,

@@ -38,7 +38,7 @@ package final class PublicRoute: Sendable {
     /// Returns the answer to a token of an order for a host.
     typealias ChallengeAnswers = @Sendable (_ host: String, _ token: String) -> String?
 
-    private let proxy: RequestProxy
+    let proxy: RequestProxy
     private let monitor: RequestMonitor
     private let visitors: VisitorQuota
     private let passwords = PasswordGate()
@@ -191,7 +191,11 @@ package final class PublicRoute: Sendable {
                 )
             )
         }
-        if let upgrade, !frontend.isSecure, site.requiresTLS ?? rules.settings.requiresTLS(host) {
+        // A password is not asked for in clear text while its site waits for a certificate.
+        if let upgrade, !frontend.isSecure,
+            site.requiresTLS ?? rules.settings.requiresTLS(host)
+                || policy.passwords != nil && rules.settings.isOrdered(host)
+        {
             return reply(upgrade.response(to: request, at: host))
         }
         if !isChallenge, rules.settings.isInMaintenance(host) {

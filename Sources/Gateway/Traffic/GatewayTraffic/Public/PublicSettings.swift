@@ -69,6 +69,11 @@ package struct PublicSettings: Sendable {
                 && publishedName(of: host).map(hostsAwaitingCertificate.contains) == true
     }
 
+    /// Whether a CA is asked for the certificate of `host`, unless a file has it.
+    func isOrdered(_ host: String) -> Bool {
+        acme != nil && acme?.failure(for: publishedName(of: host) ?? host) == nil
+    }
+
     func isInMaintenance(_ host: String) -> Bool {
         !maintenance.isEmpty
             && (maintenance.contains(host)

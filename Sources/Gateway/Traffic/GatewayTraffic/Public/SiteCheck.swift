@@ -40,12 +40,15 @@ struct SiteCheck: Sendable {
         for host in settings.hosts {
             guard let shown = settings.certificates.shown(for: host, at: now) else {
                 // Without a CA and a file, the operator has chosen plain HTTP for this host.
-                if settings.acme != nil || settings.requiresTLS(host) {
+                if settings.acme != nil || settings.requiresTLS(host)
+                    || settings.listeners.allSatisfy(\.isSecure)
+                {
                     faults[host] = .noCertificate
                 }
                 continue
             }
             if untrusted.contains(host) { faults[host] = .untrusted }
+            if now < shown.validity.from { faults[host] = .notYetValid }
             if shown.validity.until <= now { faults[host] = .expired }
         }
         return faults

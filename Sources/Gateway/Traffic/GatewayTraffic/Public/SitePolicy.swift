@@ -129,7 +129,8 @@ final class SitePolicy: Sendable {
         guard !headers.isEmpty else { return response }
         var fields: HeaderFields = response.fields
         fields.reserve(256)
-        for header in headers {
+        let isError: Bool = response.status.code >= 400
+        for header in headers where !(isError && header.allowsCaching) {
             fields.remove(header.name)
             if !header.value.isEmpty { fields.append(header.name, header.value) }
         }
@@ -170,5 +171,14 @@ extension PublicSettings {
                 return serving.contains(published.host)
                     && (prefixes[0].isEmpty || ProxyPath.isBelow(prefixes[1], prefixes[0]))
             }
+    }
+}
+
+extension SiteRule.Header {
+    /// Whether it may have a cache keep the response; an error would then outlast its cause.
+    fileprivate var allowsCaching: Bool {
+        let name: String = name.lowercased()
+        return (name.hasSuffix("cache-control") || ["expires", "surrogate-control"].contains(name))
+            && !value.isEmpty && !value.lowercased().contains("no-store")
     }
 }

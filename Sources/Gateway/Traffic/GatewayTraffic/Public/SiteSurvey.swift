@@ -30,6 +30,8 @@ package final class SiteSurvey: NodeFeature {
     /// `nil` for a node without sites.
     package var ownTag: String? { route.siteList.tag }
 
+    package var isBufferHanging: Bool { route.proxy.isBufferHanging }
+
     package func add(to methods: inout PeerMethods) {
         methods.on(.sites, answer)
     }
@@ -39,14 +41,18 @@ package final class SiteSurvey: NodeFeature {
         body == SiteCheck.request ? SiteCheck.reply(check.faults) : Array(route.siteList.text.utf8)
     }
 
-    /// Judges this node's own sites; only a gateway makes calls, and only for a tag that is new.
+    /// Judges this node's own sites; it makes calls only for a tag that is new.
     ///
     /// A balancer leads a visitor to any gateway, so one that differs breaks the session, or HTTPS.
-    package func ownFacts() async -> (sites: SiteFacts, gateways: GatewayFacts) {
+    /// A node without sites fetches the gateways' lists only if it `needsLists`.
+    package func ownFacts(needsLists: Bool) async -> (sites: SiteFacts, gateways: GatewayFacts) {
         let roster: MemberSnapshot = access.roster.soFar.snapshot
         let others: [Gateway] = gateways(in: roster)
         let own: SiteList = route.siteList
-        let known: [String: SiteList] = await lists(of: others, isFetching: !own.isEmpty)
+        let known: [String: SiteList] = await lists(
+            of: others,
+            isFetching: needsLists || !own.isEmpty
+        )
         var facts = SiteFacts()
         var compared: Set<String?> = [own.tag]
         for (member, tag) in others where !own.isEmpty && member.state == .alive {

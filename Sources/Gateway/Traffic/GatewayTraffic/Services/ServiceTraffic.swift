@@ -84,9 +84,12 @@ package final class ServiceTraffic: Sendable {
         return attempt
     }
 
-    /// Whether the instance may get requests, though it may be ejected.
-    func has(_ instance: InstanceDigest, in service: ServiceName) -> Bool {
-        access.roster.servicesSoFar[service]?.candidates.contains(instance) == true
+    /// Whether the instance is well, though it may be ejected or busy, or its member suspect.
+    func has(_ wanted: InstanceDigest, in service: ServiceName) -> Bool {
+        access.roster.servicesSoFar[service]?.instances.contains {
+            $0.member.isPresent && [.healthy, .failing(.busy)].contains($0.offer.state)
+                && wanted.matches(InstanceKey($0.member.name, $0.offer.id))
+        } == true
     }
 
     /// Leaves out the members that this node cannot reach, unless no other is left to try.

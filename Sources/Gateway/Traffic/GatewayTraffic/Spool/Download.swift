@@ -97,7 +97,9 @@ struct Download {
         listener: @escaping @Sendable (Spool.Event) -> Void
     ) -> Int {
         guard case .measured(let taken) = pace else { return 0 }
-        guard unsent > 0, Double(taken) < Self.fastRate * (Self.paceTime / .seconds(1)) else {
+        guard unsent > 0, disk.share > 0,
+            Double(taken) < Self.fastRate * (Self.paceTime / .seconds(1))
+        else {
             pace = .watched
             return 0
         }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
 import HTTP1
 import HTTPServer
 import Reactor
@@ -56,8 +55,6 @@ final class HeldUpload: StreamedListener {
     private static let memoryLimit: Int = 16 << 20
     /// Bytes that the client is asked for in advance.
     private static let step: Int = 64 << 10
-    /// How long an upload may pause, even if its site gives the application less time.
-    private static let longestPause: Duration = .seconds(60)
 
     private let head: HeaderFields
     private let policy: SitePolicy
@@ -67,7 +64,6 @@ final class HeldUpload: StreamedListener {
     private var content: [UInt8] = []
     private var spool: Spool?
     private var received: Int = 0
-    private var lastContent: Instant = .origin
     /// Bytes that count against the budget's memory.
     private var charged: Int = 0
     private var whenOver: ((Outcome) -> (any StreamedListener)?)?
@@ -106,7 +102,6 @@ final class HeldUpload: StreamedListener {
 
     func begin(with client: any StreamedClient) {
         self.client = client
-        lastContent = client.loop.now
         budget.collecting.add(1, ordering: .relaxed)
         client.perform(.want(Self.step))
     }
@@ -115,7 +110,6 @@ final class HeldUpload: StreamedListener {
         switch event {
         case .content(let bytes):
             received += bytes.count
-            lastContent = client?.loop.now ?? lastContent
             if received > policy.maxBody, whenOver != nil {
                 client?.perform(.respond(policy.applied(to: .bare(.contentTooLarge))))
                 return giveUp(.tooLarge(after: received))
@@ -128,20 +122,14 @@ final class HeldUpload: StreamedListener {
                 RequestFilter.trailers(trailers, after: head).isEmpty && received > 0
             handOver(length: hasLength ? received : nil)
             if let spool { return spool.close(trailers: trailers) }
-        case .overdue where whenOver != nil && isOnlyPaused: return client?.perform(.want(0)) ?? ()
         case .overdue where whenOver != nil:
-            client?.perform(.respond(policy.applied(to: .bare(.requestTimeout))))
-            return leave(.stalled)
+            // The node stops, or the disk hangs; the server ends the upload of a silent visitor.
+            client?.perform(.respond(policy.applied(to: .bare(.serviceUnavailable))))
+            return leave(.stopped)
         case .left: return leave(client?.departure)
         case .overdue, .taken: break
         }
         next?.receive(event)
-    }
-
-    /// Whether only the site's `timeout` is over, which is for the application.
-    private var isOnlyPaused: Bool {
-        guard let timeout = policy.timeout, let now = client?.loop.now else { return false }
-        return now - lastContent >= timeout && now - lastContent < Self.longestPause
     }
 
     private func leave(_ departure: ClientEnd?) {

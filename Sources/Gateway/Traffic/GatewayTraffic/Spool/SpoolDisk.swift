@@ -33,6 +33,11 @@ final class SpoolDisk: Sendable {
     /// Bytes in a second by which all downloads together get ahead of their visitors.
     private static let downloadRate: Int = 64 << 20
 
+    /// A disk that takes this long for one job hangs.
+    private static let hangTime: Duration = .seconds(2)
+
+    /// When the present job began; `nil` while the thread is idle.
+    private let busySince = Mutex<Instant?>(nil)
     private let downloadsDue = Mutex<Instant>(.origin)
     private let folder: String
     private let logger: Logger
@@ -46,8 +51,19 @@ final class SpoolDisk: Sendable {
         self.logger = logger
     }
 
-    /// The most bytes of one body; with 0, make no spool, because there may be no thread.
-    var share: Int { limit.load(ordering: .relaxed) / 2 }
+    /// The most bytes of one body; with 0, make no spool, because its thread is missing or hangs.
+    var share: Int {
+        guard !isHanging else {
+            warn("the disk does not respond")
+            return 0
+        }
+        return limit.load(ordering: .relaxed) / 2
+    }
+
+    var isHanging: Bool {
+        busySince.withLock { $0 }.map { MonotonicClock.now - $0 >= Self.hangTime } ?? false
+    }
+
     var fileBytes: Int { state.withLock { $0.count } * Self.blockBytes }
 
     func set(limit bytes: Int) {
@@ -61,7 +77,11 @@ final class SpoolDisk: Sendable {
 
     /// Runs jobs one after the other.
     func perform(_ job: @escaping @Sendable () -> Void) {
-        thread.running?.post { _ in job() }
+        thread.running?.post { [self] _ in
+            busySince.withLock { $0 = MonotonicClock.now }
+            job()
+            busySince.withLock { $0 = nil }
+        }
     }
 
     func perform(after delay: Duration, _ job: @escaping @Sendable () -> Void) {
