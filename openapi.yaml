@@ -419,7 +419,9 @@ paths:
         except those that follow their key. If the member comes back, it is a member as before.
 
         In a Serf cluster (`--serf`), Serf's agents forget it too, as after
-        `serf force-leave -prune`. Other memberlist programs forget dead members by themselves.
+        `serf force-leave -prune`. The node first asks three other members: it gives 409 if they
+        take the member for alive, and 503 if none answers. Other memberlist programs forget dead
+        members by themselves.
       tags: [cluster]
       parameters:
         - name: name

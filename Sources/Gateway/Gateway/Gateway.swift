@@ -223,7 +223,7 @@ package final class Gateway: Sendable {
         }
         guard let node = core.node, node.requests.isCollectingUploads else { return }
         // Other gateways must not send requests here for as long as one visitor takes.
-        await node.localServices.drainAll(sparingLast: true)
+        await node.localServices.drainAll(onlyAnnounces: true)
         await end.wait { !node.requests.isCollectingUploads }
     }
 

@@ -318,7 +318,7 @@ extension Participant {
         sendPlain(local.announcement.encoded, to: accuser)
     }
 
-    /// Gossips the accusation against `known` once more, because it has sent an outdated alive
+    /// Repeats the accusation against `known`, because it has sent an outdated alive
     /// message: most likely it has restarted and does not know what to refute (protocol §8.6).
     private mutating func repeatAccusation(against known: Member) {
         guard settings.answersOutdatedAlive, known.state != .alive, known.incarnation.rawValue > 0,
@@ -334,9 +334,12 @@ extension Participant {
                 from: accuser
             )
             enqueueBroadcast(suspect.encoded(), about: known.name)
+        } else if known.state == .dead {
+            // This node may have been cut off, and all others would believe its outdated death.
+            let suspect = Suspect(incarnation: known.incarnation, node: known.name, from: name)
+            sendPlain(suspect.encoded(), to: known)
         } else {
-            let accuser = known.state == .left ? known.name : name
-            let dead = Dead(incarnation: known.incarnation, node: known.name, from: accuser)
+            let dead = Dead(incarnation: known.incarnation, node: known.name, from: known.name)
             enqueueBroadcast(dead.encoded(), about: known.name)
         }
     }

@@ -16,6 +16,7 @@ package final class ServerIdentity: Sendable {
     package let renewal: Int64
     /// When the server's own certificate is valid; that ends early if its issuer expires.
     package let validity: Validity
+    package let endsWithIssuer: Bool
     /// The DNS names of the certificate, in lower case.
     package let hosts: [String]
     /// The file of the certificate; empty if there is one for each host.
@@ -51,6 +52,7 @@ package final class ServerIdentity: Sendable {
         renewal = periods.map(\.renewal).min() ?? 0
         validity =
             periods.first?.limited(by: periods.dropFirst().first) ?? Validity(from: 0, until: 0)
+        endsWithIssuer = validity.until < periods.first?.until ?? 0
         hosts = HostCertificates.names(in: loaded.context)
         authorities = Self.authorities(of: loaded.context)
         asksForCertificates = files.clientAuthorities != nil
@@ -75,6 +77,7 @@ package final class ServerIdentity: Sendable {
         asksForCertificates = false
         path = ""
         validity = Validity(from: 0, until: expiry)
+        endsWithIssuer = false
         hosts = []
         guard context.pointer != nil else { throw .noLibrary("there is no memory") }
     }

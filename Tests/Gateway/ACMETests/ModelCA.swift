@@ -16,6 +16,7 @@ struct ModelCA {
     struct Manner {
         var lifetime: Int64 = 90 * 86_400
         var backdating: Int64 = 3_600
+        var issuerEnd: Int64 = .max
         var validationTime: Int64 = 0
         var signingTime: Int64 = 0
         /// Seconds for which replicas do not know a new object, or show its former status.
@@ -297,12 +298,13 @@ struct ModelCA {
         let entry = entries[id]
         let key = Base64.decodeLoosely(payload["csr"] as? String ?? "") ?? []
         entries[id].finalization = (now, now + manner.signingTime, certificates.count)
+        let start = now - manner.backdating
         certificates.append(
             Certificate(
                 host: entry.host,
                 key: String(decoding: key, as: UTF8.self),
                 account: entry.account,
-                validity: now - manner.backdating..<now - manner.backdating + manner.lifetime
+                validity: start..<min(start + manner.lifetime, manner.issuerEnd)
             )
         )
         spend("certificates of \(entry.host)", 5, 34 * 3_600)

@@ -272,6 +272,9 @@ final class ModelGateways {
             guard let held = ca.held(record, key: run.key) else {
                 throw OrderFailure(.malformed, "damaged")
             }
+            if held.summary.until == ca.manner.issuerEnd {
+                try run.attempt.checkIssuer(of: held.summary, in: table)
+            }
             try run.attempt.finish(with: held, in: &table)
             return nil
         case .failed(let failure): throw failure

@@ -321,4 +321,20 @@ import Testing
             #expect(world.gateways.map { world.served("a", at: $0)?.record.pem } == ["1", "1"])
         }
     }
+
+    @Test func `a renewal that ends with the same issuer is a failure, until the CA has a new one`()
+        throws
+    {
+        let world = ModelGateways(1, hosts: ["a"])
+        world.ca.manner.hasAdvice = false
+        world.ca.manner.issuerEnd = world.now + 30 * Self.day
+        world.run(for: 21 * Self.day)
+        #expect(
+            try history(world).failure?.remedy == .person && world.served("a")?.record.pem == "0"
+        )
+        world.ca.manner.issuerEnd = .max
+        world.run(for: 4 * Self.day)
+        #expect(world.served("a")?.summary.until ?? 0 > world.now + 80 * Self.day)
+        #expect(world.ca.excesses == [])
+    }
 }

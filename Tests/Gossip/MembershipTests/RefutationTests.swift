@@ -224,9 +224,13 @@ import Wire
 
         _ = participant.advance(to: participant.nextDeadline!)
         participant.empty()
-        _ = participant.receive(stale, from: home(99), at: .seconds(25))
-        _ = participant.receive(stale, from: home(99), at: .seconds(25))
-        #expect(participant.queued == [.dead(Dead(incarnation: 1, node: "n0", from: "self"))])
+        // A death goes to no other member: this node may have been cut off.
+        let told = Suspect(incarnation: 1, node: "n0", from: "self").encoded()
+        let outputs = (0..<2).flatMap { _ in
+            participant.receive(stale, from: home(99), at: .seconds(25))
+        }
+        #expect(outputs == [.sendPacket(payload: told, to: home(0), checksum: true)])
+        #expect(participant.queued.isEmpty)
         #expect(participant.statistics.outdatedAliveAnswered == 2)
         participant.checkInvariants()
     }

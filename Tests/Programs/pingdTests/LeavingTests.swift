@@ -70,4 +70,20 @@ import Testing
         continuation.yield(.stop(signal: SIGTERM))
         #expect(await daemon.run() == .success(.done))
     }
+
+    @Test(.whenAsked) func `a Serf member is not forgotten on one node's word alone`() throws {
+        let first = try NodeProcess("first", ["--serf", "--profile", "wan"])
+        let others = try ["witness", "gone"].map {
+            try NodeProcess($0, ["--serf", "--profile", "wan", "--join", first.address])
+        }
+        for node in others + [first] { try node.wait(forMembers: 3) }
+        others[1].program.send(signal: SIGKILL)
+        for node in [first, others[0]] {
+            try eventually { try node.ask("GET /members/gone").body.contains(#""state":"dead""#) }
+        }
+        others[0].program.send(signal: SIGSTOP)
+        #expect(try first.ask("POST /members/gone/forget").status == 503)
+        others[0].program.send(signal: SIGCONT)
+        try eventually { try first.ask("POST /members/gone/forget").status == 200 }
+    }
 }

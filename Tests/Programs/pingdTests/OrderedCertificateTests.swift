@@ -339,4 +339,13 @@ import Testing
         try eventually { !FileManager.default.fileExists(atPath: folder + "a.test.json") }
         #expect(FileManager.default.fileExists(atPath: folder + "_.a.org.json"))
     }
+
+    @Test func `a file that cannot be read is reported, and not replaced`() throws {
+        let folder = try data()
+        let file = folder + "/certificates/a.test.json"
+        // Root may read any file, but not a folder.
+        try FileManager.default.createSymbolicLink(atPath: file, withDestinationPath: folder)
+        try expectStatus(of: NodeProcess("n", options(folder)), "cannot read")
+        #expect(try FileManager.default.destinationOfSymbolicLink(atPath: file) == folder)
+    }
 }

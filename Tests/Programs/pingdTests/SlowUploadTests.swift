@@ -38,7 +38,9 @@ import Testing
         #expect(try visitor.response().status == 204)
     }
 
-    @Test func `a stop drains what others can serve at once, and finishes the uploads`() throws {
+    @Test func `a stop drains at once, and finishes the uploads even if no other member is left`()
+        throws
+    {
         let server = try ScriptedServer { connection, _ in
             guard (try? connection.request()) != nil else { return }
             try connection.send("HTTP/1.1 204 X\r\nConnection: close\r\n\r\n")
@@ -57,6 +59,7 @@ import Testing
         }
         node.program.send(signal: SIGTERM)
         try eventually { try count("draining", at: other) == 1 }
+        try other.stop()
         for visitor in visitors { try visitor.send("a") }
         #expect(try visitors.map { try $0.response().status } == [204, 204])
     }

@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import GatewayCluster
+import GatewayHealth
 import GatewayJobs
 import GatewayMessages
 import GatewayRequests
@@ -24,6 +25,7 @@ struct ForgetRoute: NodeFeature {
     /// `nil` without a journal.
     let outbox: Outbox?
     let queues: JobQueues
+    let views: ForeignViews
 
     func add(to methods: inout PeerMethods) {
         methods.on(.forget, answer)
@@ -95,10 +97,17 @@ struct ForgetRoute: NodeFeature {
         try request.requireNoMembers(of: "a request to forget a member")
         let name = request.parameters["name"] ?? ""
         let snapshot = try access.roster.complete()
-        let removal = remove(name)
-        guard removal != .alive else { throw .memberAlive(name) }
+        let member: Member? = snapshot.member(named: name)
+        guard member?.isPresent != true else { throw .memberAlive(name) }
         let end = ContinuousClock.now + timeout
         return .task(.journal(after: timeout)) {
+            if member?.state != .left,
+                let problem = await doubt(ofDeathOf: name, within: timeout / 3)
+            {
+                return problem.response
+            }
+            let removal = remove(name)
+            guard removal != .alive else { return Problem.memberAlive(name).response }
             async let own = cancelMessages(for: name)
             let isPruned = await prune(name, isListed: removal == .removed)
             // The reply to `pingd.forget` is one word, which earlier releases compare whole.
@@ -114,6 +123,19 @@ struct ForgetRoute: NodeFeature {
                 cancelled + others.filter { answers[$0.node] == .done(.removed) }
             )
         }
+    }
+
+    /// Why Serf must not prune the member: a living one would stay missing until its restart.
+    private func doubt(ofDeathOf name: String, within timeout: Duration) async -> Problem? {
+        guard access.node.speaksSerf else { return nil }
+        let end = ContinuousClock.now + timeout
+        var isLiving: Bool? = await views.isLivingElsewhere(name, within: timeout)
+        if isLiving == true, .now < end {
+            // The news of a crash may be on its way.
+            try? await Task.sleep(until: min(end, .now + .seconds(1)))
+            isLiving = await views.isLivingElsewhere(name, within: timeout / 2)
+        }
+        return isLiving.map { $0 ? .memberAlive(name) : nil } ?? .deathNotConfirmed(name)
     }
 
     /// Has all members of a Serf cluster forget the member; returns false if Serf does not know it
@@ -178,5 +200,13 @@ struct ForgetRoute: NodeFeature {
             return .notConcerned
         case .failure: return .silent
         }
+    }
+}
+
+extension Problem {
+    fileprivate static func deathNotConfirmed(_ name: String) -> Problem {
+        let detail: String =
+            "No other member answers, so \"\(name)\" may be alive; ask another node, or try again."
+        return Problem(.serviceUnavailable, Problem.membersNotKnown.body.code, detail)
     }
 }

@@ -134,7 +134,13 @@ final class NodeFeatures: Sendable {
             OutboxReceiver(feed, node: access.node), monitor, eventsAndQueries, certificates,
             localServices, forwarder, expected, gateways, records, keys, queues,
             TrafficRoute(access: access, monitor: monitor, sites: sites),
-            ForgetRoute(access: access, history: parts.history, outbox: outbox, queues: queues),
+            ForgetRoute(
+                access: access,
+                history: parts.history,
+                outbox: outbox,
+                queues: queues,
+                views: ForeignViews(access, settings.envelope)
+            ),
         ]
         counts = NamedCounts(sources: [
             { server.readings }, { feed.readings },

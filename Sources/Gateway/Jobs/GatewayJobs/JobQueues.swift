@@ -156,7 +156,7 @@ package final class JobQueues: NodeFeature {
             // Beside a single holder, this node stays the second disk.
             switch otherHolders {
             case 0: true
-            case 1: held.own == 0 && held.onlyHere == 0 && held.isFlushed && held.isSwept
+            case 1: held.own == 0 && held.withoutOtherHolder == 0 && held.isFlushed && held.isSwept
             default: held.jobs == 0 && held.isFlushed && held.isSwept
             }
         }

@@ -158,15 +158,20 @@ package final class QueueClient: Sendable {
             if let jobs = await lease(wanted, from: queue, at: source) { return jobs }
             stranded.note(source: nil, of: queue)
         }
+        if let jobs = try await searchStranded(wanted, in: queue) { return jobs }
         let jobs: Jobs = try await leaseAtHolders(wanted, from: queue)
         guard jobs.isEmpty, !calls.areLeasesEnded else { return jobs }
+        return try await searchStranded(wanted, in: queue) ?? []
+    }
+
+    private func searchStranded(_ wanted: Wanted, in queue: String) async throws(Problem) -> Jobs? {
         let members: QueueMembers = try view().members
         for member in stranded.beginSearch(in: queue, among: members, at: MonotonicClock.now) {
             guard let jobs = await lease(wanted, from: queue, at: member) else { continue }
             stranded.note(source: member, of: queue)
             return jobs
         }
-        return []
+        return nil
     }
 
     /// Asks one member without waiting; `nil` if it gives no job.
@@ -212,7 +217,11 @@ package final class QueueClient: Sendable {
                 let reply = await calls.ask(member, request, hasAlternative: hasAlternative)
                 guard case .leased(let jobs) = reply else {
                     // The member has taken the request, and has gone while it waited.
-                    if .now - start > QueueBudget.request, .now - start < wait {
+                    // A call that has outlasted its timeout shows that this node was frozen.
+                    let time: Duration = .now - start
+                    if time > QueueBudget.request && time < wait
+                        || time > wait + QueueBudget.request * 1.2
+                    {
                         silentSince = .now
                     }
                     continue

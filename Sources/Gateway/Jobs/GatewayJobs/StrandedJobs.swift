@@ -26,7 +26,7 @@ final class StrandedJobs: Sendable {
         if case .found(let member) = searches.withLock({ $0[queue] }) { member } else { nil }
     }
 
-    /// Returns whom to ask when the holders have no job; nobody if a search has just begun.
+    /// Returns the members to ask; none if a search has just begun.
     func beginSearch(in queue: String, among members: QueueMembers, at now: Instant) -> [String] {
         let draining: [String] = members.holding.isEmpty ? [] : members.draining
         guard !draining.isEmpty else { return [] }

@@ -25,8 +25,12 @@ package struct MemberView: Equatable, Sendable {
                 && $0.metadata.count <= ListedMember.metadataBytes
         }
         guard isBounded else { throw .malformed("a member's name or metadata is too long") }
-        members = answer.nodes.compactMap(ListedMember.init)
         state = ProgramState(answer, isDskit: transport == .dskit)
+        // memberlist keeps a member that Serf has pruned.
+        let isSerf: Bool = state.parts.map(\.key) == ["serf"]
+        let former = Set<MemberName>(state.failed + state.left)
+        members = answer.nodes.compactMap(ListedMember.init)
+            .filter { !isSerf || $0.isLiving || former.contains($0.name) }
     }
 
     /// The program, as far as the transport, the state and the tags show it.

@@ -40,7 +40,10 @@ package struct ExchangedState: Structure {
             return Set(table.lazy.filter { numbers.contains($0.state) }.map(\.name))
         }
         let living = listed(as: .alive, .suspect)
-        let left = listed(as: .left).union(leftMembers).subtracting(living)
+        // memberlist keeps a member that Serf has pruned.
+        let left = listed(as: .left).intersection(statusTimes.keys).union(leftMembers).subtracting(
+            living
+        )
         let failed = statusTimes.keys.filter { !living.contains($0) && !left.contains($0) }
         return (failed.sorted(), left.sorted())
     }

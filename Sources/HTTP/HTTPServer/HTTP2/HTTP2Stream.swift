@@ -100,6 +100,7 @@ final class HTTP2Stream: ExchangeOwner {
             credit != nil || head.length == .none
         else { return }
         exchange.hasEnded = true
+        exchange.progress(at: now)
         exchange.receive(.end(trailers: trailers))
     }
 

@@ -130,11 +130,6 @@ package final class ServiceCatalog: Sendable {
     /// All services, by name.
     package var services: [Service] { index.names.sorted().compactMap { index[$0] } }
 
-    /// The services that have no healthy instance at another member.
-    package func names(withNoOtherThan member: String) -> Set<ServiceName> {
-        Set(services.filter { $0.healthy.allSatisfy { $0.member.name == member } }.map(\.name))
-    }
-
     /// `nil` if no member is known to have the service.
     package subscript(name: ServiceName) -> Service? { index[name] }
 

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import GatewayCluster
-import GatewayRequests
+package import GatewayCluster
+package import GatewayRequests
 import Inspection
 import Memberlist
 import Reactor
 import Synchronization
+import Wire
 import WireSecurity
 
 /// Gets the views of members that are not pingd, for a node that has joined their cluster.
 ///
 /// Such members answer no calls, but they answer a look like that of `pingctl inspect`.
-final class ForeignViews: Sendable {
+package final class ForeignViews: Sendable {
     /// One member's table, or why there is no such table.
     struct Answer: Sendable {
         let member: Member
@@ -29,6 +30,8 @@ final class ForeignViews: Sendable {
 
     /// Members that are asked; of a larger cluster, chance selects.
     private static let memberLimit: Int = 32
+    /// Members that are asked about one other.
+    private static let witnesses: Int = 3
     /// Looks at the same time.
     private static let parallelLooks: Int = 8
     /// Callers share a round that began within this time, so that they cannot load the members.
@@ -38,7 +41,7 @@ final class ForeignViews: Sendable {
     private let gossip: GossipEnvelope
     private let latest = Mutex<(begun: Instant, round: Task<Round, Never>)?>(nil)
 
-    init(_ access: NodeAccess, _ gossip: GossipEnvelope) {
+    package init(_ access: NodeAccess, _ gossip: GossipEnvelope) {
         self.access = access
         self.gossip = gossip
     }
@@ -53,6 +56,22 @@ final class ForeignViews: Sendable {
             return round
         }
         return await round.value
+    }
+
+    /// Whether a few other members of any program all take `name` for alive; `nil` if none answers.
+    package func isLivingElsewhere(_ name: String, within timeout: Duration) async -> Bool? {
+        let roster: MemberSnapshot = access.roster.soFar.snapshot
+        let others: [Member] = roster.members.filter { $0.isPresent && !roster.isLocal($0) }
+        guard !others.isEmpty else { return false }
+        guard let inspector = await inspector(timeout: timeout) else { return nil }
+        var opinions: [Bool] = []
+        await FanOut.ask(others.shuffled().prefix(Self.witnesses)) {
+            await Self.look(at: $0, with: inspector)
+        } take: { _, answer in
+            guard case .success(let view) = answer.view else { return }
+            opinions.append(view.members.contains { $0.name.text == name && $0.isLiving })
+        }
+        return opinions.isEmpty ? nil : !opinions.contains(false)
     }
 
     private func lookAnew(within timeout: Duration) async -> Round {

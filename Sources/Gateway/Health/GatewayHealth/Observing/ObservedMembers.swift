@@ -109,19 +109,19 @@ extension Member {
 }
 
 extension ClusterSurvey {
-    /// Returns the names of the failed members that a Serf cluster has forgotten.
+    /// Returns the names of the former members that a Serf cluster has forgotten.
     ///
     /// An agent that has started since a failure never knew of it. So this takes the answers of all
     /// addresses, and among them that of a member which was there before.
     func forgotten(among listed: [Member]) -> [String] {
-        let failed: [Member] = listed.filter(\.hasFailed)
-        guard !failed.isEmpty, parts.map(\.key) == ["serf"],
+        let former: [Member] = listed.filter { !$0.isPresent }
+        guard !former.isEmpty, parts.map(\.key) == ["serf"],
             looks.allSatisfy({ $0.failure == nil }),
             livingAddresses.allSatisfy({ look(at: $0) != nil }),
             let oldest = listed.filter({ $0.state == .alive }).map(\.sinceUnixMilliseconds).min()
         else { return [] }
         let known = Set<String>(members.map(\.member.name.text))
-        return failed.filter { !known.contains($0.name) && oldest <= $0.sinceUnixMilliseconds }
+        return former.filter { !known.contains($0.name) && oldest <= $0.sinceUnixMilliseconds }
             .map(\.name)
     }
 }

@@ -19,6 +19,8 @@ struct Inquiries: Sendable {
     private static let formerSources: Int = 2
     /// How long settings that another member has told are used.
     private static let memory: Duration = .seconds(10)
+    /// The same at a member that only leases its last jobs, and is sent no pause.
+    private static let drainingMemory: Duration = .milliseconds(500)
     /// Queues for which something is remembered.
     private static let limit: Int = 20_000
 
@@ -51,7 +53,9 @@ struct Inquiries: Sendable {
                 return nil
             }
             if told.count >= Self.limit { told = [:] }
-            told[question.queue] = (inquiry.known.settings, now + Self.memory)
+            let isDraining: Bool = members.members[replica.name]?.holderState == .draining
+            let memory: Duration = isDraining ? Self.drainingMemory : Self.memory
+            told[question.queue] = (inquiry.known.settings, now + memory)
             return inquiry.known
         }
         // A member that stands in for the holders is sent no settings and no keys.

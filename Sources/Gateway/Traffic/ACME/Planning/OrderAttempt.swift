@@ -137,6 +137,20 @@ package struct OrderAttempt: Sendable {
         return step
     }
 
+    /// Refuses a certificate that ends with its issuer, if it is of no more use than the present one.
+    package func checkIssuer(of issued: CertificateSummary, in table: CertificateTable)
+        throws(OrderFailure)
+    {
+        let now = table.now.wall
+        let due = table.hosts[host]?.current?.summary
+        let needed = due.flatMap { $0.renewal(within: nil) <= now ? $0.until : nil } ?? now
+        guard issued.until <= max(needed, now) else { return }
+        let words =
+            "the CA's own certificate has ended or ends soon; once the CA has a new one, run "
+            + "pingctl certificates renew"
+        throw OrderFailure(.malformed, words, remedy: .person)
+    }
+
     /// Ends the attempt with its certificate; if that is of no use now, the caller must `fail`.
     package func finish(with certificate: HeldCertificate, in table: inout CertificateTable)
         throws(OrderFailure)
@@ -181,6 +195,7 @@ package struct OrderAttempt: Sendable {
 
     private func mayResume(_ state: HostState, after failure: OrderFailure, at now: Int64) -> Bool {
         guard let stored = state.order, order?.outlook != .over else { return false }
+        if stored.isIssued, failure.remedy == .person { return false }
         // Giving up a second certificate would lead to a long pause.
         if failure.remedy == .clock || stored.isIssued && state.history.hasWastedSeveral(at: now) {
             return true

@@ -29,6 +29,8 @@ final class CertificateStore: Sendable {
     private let thread = LazyThread(name: "certificates")
     /// When the thread has begun with its present file; `nil` while it is idle.
     private let busySince = Mutex<Instant?>(nil)
+    /// The files that exist and could not be read, with the reason; they may hold a good key.
+    private let unreadable = Mutex<[String: String]>([:])
     private let pendingLoads = Atomic<Int>(0)
 
     init(in dataDirectory: String, logger: Logger) {
@@ -153,7 +155,7 @@ final class CertificateStore: Sendable {
             let bytes = try InputFile.read(path, limitBytes: Self.fileLimit)
             return try JSONDecoder().decode(type, from: Data(bytes))
         } catch InputFile.Failure.unreadable(let errno) {
-            if errno != ENOENT { report(unusable: path, SystemText.of(errno)) }
+            unreadable.withLock { $0[path] = errno == ENOENT ? nil : SystemText.of(errno) }
         } catch {
             report(unusable: path, "it is damaged")
         }
@@ -192,8 +194,13 @@ final class CertificateStore: Sendable {
         let fail: @Sendable (Int32) -> Void = {
             end.yield(OrderFailure(.local, "cannot write \(path): \(SystemText.of($0))"))
         }
-        let isTaken = perform { [folder] in
-            if let errno = content().flatMap({ Self.write($0, path, folder) }) { fail(errno) }
+        let isTaken = perform { [self] in
+            if let reason = unreadable.withLock({ $0[path] }), access(path, F_OK) == 0 {
+                let words = "cannot read \(path): \(reason); correct that, and restart pingd"
+                end.yield(OrderFailure(.local, words))
+            } else if let errno = content().flatMap({ Self.write($0, path, folder) }) {
+                fail(errno)
+            }
             end.finish()
         }
         if !isTaken { fail(EAGAIN) }

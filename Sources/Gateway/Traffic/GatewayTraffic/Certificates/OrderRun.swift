@@ -111,6 +111,9 @@ struct OrderRun: Sendable {
         try state.change { certificates in
             let held = certificates.keep(certificate)
             return Result { () throws(OrderFailure) in
+                if certificate.identity.endsWithIssuer {
+                    try attempt.checkIssuer(of: held.summary, in: certificates.table)
+                }
                 try attempt.finish(with: held, in: &certificates.table)
             }
         }

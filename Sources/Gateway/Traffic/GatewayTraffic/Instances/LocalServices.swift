@@ -25,8 +25,8 @@ package final class LocalServices: NodeFeature {
         var mismatched: Set<String> = []
         var announced: [ServiceOffer] = []
         var isLeaving: Bool = false
-        /// The services that serve on for the moment, although the node is leaving.
-        var spared: Set<ServiceName> = []
+        /// Whether the instances are announced as draining, and still take requests.
+        var isWithdrawn: Bool = false
         var waiters: [UInt64: (condition: Condition, wake: AsyncStream<Void>.Continuation)] = [:]
         var lastWaiter: UInt64 = 0
     }
@@ -224,13 +224,12 @@ package final class LocalServices: NodeFeature {
         var table: InstanceTable = changed
         let now: Instant = MonotonicClock.now
         for instance in table.all
-        where state.isLeaving && instance.drain == nil && instance.name != .upstream
-            && !state.spared.contains(instance.name.service)
-        {
+        where state.isLeaving && instance.drain == nil && instance.name != .upstream {
             table[instance.name]?.drain = .asked(persists: false)
         }
         table.advance(to: now)
-        let offers: [ServiceOffer] = table.offers(gossipHost: settings.gossipHost)
+        var offers: [ServiceOffer] = table.offers(gossipHost: settings.gossipHost)
+        for index in offers.indices where state.isWithdrawn { offers[index].state = .draining }
         if offers != state.announced { try announcer.announce(offers) }
         if table.expired.stops != state.table.expired.stops {
             announcer.announce(stops: table.expired.stops)
@@ -277,12 +276,10 @@ package final class LocalServices: NodeFeature {
 
     /// Takes all instances out before the node leaves, and waits until the members have heard it.
     ///
-    /// With `sparingLast`, the services that no other member can take over stay.
-    package func drainAll(sparingLast: Bool = false) async {
-        let last: Set<ServiceName> = roster.servicesSoFar.names(withNoOtherThan: roster.localName)
+    /// With `onlyAnnounces`, they still take the uploads that this node has accepted.
+    package func drainAll(onlyAnnounces: Bool = false) async {
         let hasServices: Bool = state.withLock { state in
-            state.isLeaving = true
-            state.spared = sparingLast ? last : []
+            if onlyAnnounces { state.isWithdrawn = true } else { state.isLeaving = true }
             return !state.announced.isEmpty
         }
         guard hasServices else { return }
@@ -330,6 +327,7 @@ package final class LocalServices: NodeFeature {
         return request
     }
 
+    var isWithdrawn: Bool { state.withLock(\.isWithdrawn) }
     package var hasRules: Bool { state.withLock { $0.access?.rules.isEmpty == false } }
 
     /// Returns those of each service's callers that the rules would refuse.

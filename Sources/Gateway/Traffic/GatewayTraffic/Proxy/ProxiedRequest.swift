@@ -77,6 +77,8 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
             permit = try proxy.permit(for: accepted.destination)
             switch accepted.destination {
             case .member(let name): attempt(at: name)
+            case .service(let route) where proxy.isLastResort(for: route, accepted):
+                attempt(at: proxy.access.roster.localName)
             case .service(let route):
                 failover = try Failover(accepted, on: route, of: proxy, watcher: address)
                 attempt(at: failover?.attempt?.member)
@@ -104,10 +106,11 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         record.instance = failover?.attempt?.instance ?? InstanceKey(member)
         let transport: any RequestTransport = try proxy.transport(
             of: accepted.head,
+            for: record.service ?? .upstream,
             to: member,
             failover?.attempt,
             on: loop,
-            for: self
+            listener: self
         )
         let isLocal: Bool = type(of: transport) == ApplicationTransport.self
         attempt = Attempt(member: member, transport: transport, isLocal: isLocal)

@@ -180,13 +180,23 @@ package final class RequestProxy: Sendable {
         }
     }
 
+    /// Whether only an instance of this stopping node is left for an upload that it has collected.
+    func isLastResort(for route: ServiceRoute, _ accepted: Accepted) -> Bool {
+        guard accepted.heldBytes > 0, services.isWithdrawn,
+            let service = access.roster.servicesSoFar[route.name]
+        else { return false }
+        return service.candidates.isEmpty
+            && service.instances.contains { access.roster.isLocal($0.member.name) }
+    }
+
     /// Begins one attempt: within this loop for an instance on this host, or else over a lane.
     func transport(
         of head: RequestFrame,
+        for service: ServiceName,
         to member: String,
         _ attempt: ServiceRoute.Attempt?,
         on loop: EventLoop,
-        for listener: any TransportListener
+        listener: any TransportListener
     ) throws(TransportFailure) -> any RequestTransport {
         guard access.roster.isLocal(member), services.proxy != nil else {
             return try LaneTransport(
@@ -198,10 +208,7 @@ package final class RequestProxy: Sendable {
                 for: listener
             )
         }
-        let target = ServiceCall.Target(
-            service: attempt?.service ?? .upstream,
-            id: attempt?.instance.id
-        )
+        let target = ServiceCall.Target(service: service, id: attempt?.instance.id)
         do throws(ProxyRefusal) {
             return try ApplicationTransport(
                 head,

@@ -130,9 +130,10 @@ final class SitePolicy: Sendable {
         var fields: HeaderFields = response.fields
         fields.reserve(256)
         let isError: Bool = response.status.code >= 400
-        for header in headers where !(isError && header.allowsCaching) {
+        for header in headers {
             fields.remove(header.name)
-            if !header.value.isEmpty { fields.append(header.name, header.value) }
+            let value: String = isError ? header.valueForErrors : header.value
+            if !value.isEmpty { fields.append(header.name, value) }
         }
         response.fields = fields
         return response
@@ -175,10 +176,10 @@ extension PublicSettings {
 }
 
 extension SiteRule.Header {
-    /// Whether it may have a cache keep the response; an error would then outlast its cause.
-    fileprivate var allowsCaching: Bool {
+    /// A cache must not keep an error for as long as the page, or it would outlast its cause.
+    fileprivate var valueForErrors: String {
         let name: String = name.lowercased()
-        return (name.hasSuffix("cache-control") || ["expires", "surrogate-control"].contains(name))
-            && !value.isEmpty && !value.lowercased().contains("no-store")
+        let isControl: Bool = name.hasSuffix("cache-control") || name == "surrogate-control"
+        return name == "expires" || value.isEmpty ? "" : isControl ? "no-store" : value
     }
 }

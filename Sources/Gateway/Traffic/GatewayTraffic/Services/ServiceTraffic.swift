@@ -84,10 +84,10 @@ package final class ServiceTraffic: Sendable {
         return attempt
     }
 
-    /// Whether the instance is well, though it may be ejected or busy, or its member suspect.
+    /// Whether the instance is well, though it may be ejected, or its member suspect.
     func has(_ wanted: InstanceDigest, in service: ServiceName) -> Bool {
         access.roster.servicesSoFar[service]?.instances.contains {
-            $0.member.isPresent && [.healthy, .failing(.busy)].contains($0.offer.state)
+            $0.member.isPresent && $0.offer.state == .healthy
                 && wanted.matches(InstanceKey($0.member.name, $0.offer.id))
         } == true
     }

@@ -37,7 +37,7 @@ final class HeldUpload: StreamedListener {
             return switch request.length {
             case .none: false
             case .known(let count): (1...max(memoryLimit, disk.share)).contains(count)
-            case .chunked: !request.isUpgrade && disk.share > 0
+            case .chunked: !request.isUpgrade && disk.isOn
             }
         }
     }

@@ -60,6 +60,9 @@ final class SpoolDisk: Sendable {
         return limit.load(ordering: .relaxed) / 2
     }
 
+    /// Whether the setting allows a buffer, whatever the state of the disk.
+    var isOn: Bool { limit.load(ordering: .relaxed) > 0 }
+
     var isHanging: Bool {
         busySince.withLock { $0 }.map { MonotonicClock.now - $0 >= Self.hangTime } ?? false
     }
