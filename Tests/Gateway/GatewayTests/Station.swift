@@ -74,6 +74,7 @@ struct Station {
     ) async throws -> Station {
         var (settings, gatewaySettings) = (settings, gatewaySettings)
         gatewaySettings.listen = .tcp(host: "127.0.0.1", port: TestPort.next())
+        gatewaySettings.envelope.label = settings.label
         let (node, core) = try await Node.start(settings, logger: .silent) {
             [gatewaySettings] in
             GatewayCore(gatewaySettings, source: $0, parts, logger: .silent)

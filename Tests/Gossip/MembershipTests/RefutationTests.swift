@@ -203,7 +203,7 @@ import Wire
                 from: home(99),
                 at: .seconds(1)
             )
-            #expect(outputs == [])
+            #expect(outputs.changes == [])
             #expect(participant["n0"]?.state == .dead)
         }
         let outputs = participant.receive(.alive(.from(0, 5)), from: home(99), at: .seconds(1))
@@ -225,11 +225,12 @@ import Wire
         _ = participant.advance(to: participant.nextDeadline!)
         participant.empty()
         // A death goes to no other member: this node may have been cut off.
+        let accused = Alive.from(0, 1).endpoint
         let told = Suspect(incarnation: 1, node: "n0", from: "self").encoded()
         let outputs = (0..<2).flatMap { _ in
             participant.receive(stale, from: home(99), at: .seconds(25))
         }
-        #expect(outputs == [.sendPacket(payload: told, to: home(0), checksum: true)])
+        #expect(outputs == [.sendPacket(payload: told, to: accused, checksum: true)])
         #expect(participant.queued.isEmpty)
         #expect(participant.statistics.outdatedAliveAnswered == 2)
         participant.checkInvariants()

@@ -14,8 +14,10 @@ import Testing
         -> NodeProcess
     {
         let place = try Temporary.folder().path
-        let script =
-            #"mount --make-rprivate / && mount -t tmpfs -o size=\#(size) tmpfs "$1" && shift && exec "$@""#
+        let script = """
+            mount --make-rprivate / && mount -t tmpfs -o size=\(size) tmpfs "$1" &&
+            shift && exec "$@"
+            """
         let node = try NodeProcess(
             name,
             ["--data-dir", place + "/data"] + options,

@@ -206,7 +206,7 @@ struct ForgetRoute: NodeFeature {
 extension Problem {
     fileprivate static func deathNotConfirmed(_ name: String) -> Problem {
         let detail: String =
-            "No other member answers, so \"\(name)\" may be alive; ask another node, or try again."
+            "No other member answers, so \"\(name)\" may be alive."
         return Problem(.serviceUnavailable, Problem.membersNotKnown.body.code, detail)
     }
 }

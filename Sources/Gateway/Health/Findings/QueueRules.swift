@@ -40,8 +40,8 @@ struct QueueRules {
                     "\(node.name) has left its job queues to other members, because its disk "
                         + "\(trouble).",
                     advice:
-                        "Check the disk of its --data-dir, or make room there. It then takes the queues "
-                        + "back within ten minutes."
+                        "Check the disk of its --data-dir, or make room there. It then takes the "
+                        + "queues back within ten minutes."
                 )
             )
         }

@@ -16,7 +16,7 @@ package final class JobStore: Sendable {
     /// `nil` before the first transaction, and during one.
     private let memory = Mutex<JobMemory?>(nil)
 
-    /// - `exactRoomBelow`: with fewer bytes of room, a transaction counts the file's free pages too.
+    /// - `exactRoomBelow`: with less room than this, the file's free pages are counted too.
     package init(_ journal: JournalStore, exactRoomBelow: Int = 0) {
         self.journal = journal
         self.exactRoomBelow = exactRoomBelow

@@ -137,7 +137,7 @@ package struct OrderAttempt: Sendable {
         return step
     }
 
-    /// Refuses a certificate that ends with its issuer, if it is of no more use than the present one.
+    /// Refuses a certificate that ends with its issuer, if it is no better than the present one.
     package func checkIssuer(of issued: CertificateSummary, in table: CertificateTable)
         throws(OrderFailure)
     {
