@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Messaging
 import Synchronization
 import TestNodes
 import TestSupport
 import Testing
+import Wire
 
 @testable import Memberlist
 
@@ -56,5 +58,13 @@ import Testing
             counters.drop(reason)
         }
         #expect(counters.losses == 3)
+    }
+
+    @Test func `a node that has left blames no member for refusing its lane`() async throws {
+        let node = try await Cluster.node("first", delegate: TestDelegate())
+        node.post { $0.links.laneFailed(to: "before", .refused(.wrongName)) }
+        try await node.leave()
+        node.post { $0.links.laneFailed(to: "after", .refused(.wrongName)) }
+        #expect(await node.report()?.links.keys.sorted() == ["before"])
     }
 }

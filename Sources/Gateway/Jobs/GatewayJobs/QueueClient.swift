@@ -216,14 +216,11 @@ package final class QueueClient: Sendable {
                 let request = QueueRequest(wanted.action(waiting: wait), in: queue)
                 let reply = await calls.ask(member, request, hasAlternative: hasAlternative)
                 guard case .leased(let jobs) = reply else {
-                    // The member has taken the request, and has gone while it waited.
-                    // A call that has outlasted its timeout shows that this node was frozen.
                     let time: Duration = .now - start
-                    if time > QueueBudget.request && time < wait
-                        || time > wait + QueueBudget.request * 1.2
-                    {
-                        silentSince = .now
-                    }
+                    let hasGoneMeanwhile: Bool = time > QueueBudget.request && time < wait
+                    // No call outlasts its timeout, unless this node was frozen.
+                    let wasFrozen: Bool = time > wait + QueueBudget.request * 1.2
+                    if hasGoneMeanwhile || wasFrozen { silentSince = .now }
                     continue
                 }
                 if Task.isCancelled { giveBack(jobs.map(\.token), to: queue) }

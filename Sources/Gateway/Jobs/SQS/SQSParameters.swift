@@ -5,8 +5,9 @@ import JSONText
 /// The members of a JSON object in a request.
 ///
 /// Each is removed when it is read, so `finish` finds those that would be ignored.
-struct SQSParameters {
-    enum Value {
+struct SQSParameters: Sendable {
+    // Without both conformances, a plain `swift build` finds a cycle when it infers them.
+    enum Value: Sendable {
         case text([UInt8])
         case number(String)
         case list([Value])

@@ -118,7 +118,9 @@ final class LinkMeter {
     /// Notes that a connection which this node has dialled has ended before it carried the lane.
     func laneFailed(to name: MemberName, _ end: LaneEnd) {
         switch end {
-        case .refused(.wrongName): update(name) { $0.laneRefused(at: $1) }
+        // The members are right not to know a node that has left.
+        case .refused(.wrongName) where !node.participant.isLeaving:
+            update(name) { $0.laneRefused(at: $1) }
         case .lost, .openingTimedOut:
             update(name) { $0.connectionFailed(nil, isBrief: false, at: $1) }
         default: break
