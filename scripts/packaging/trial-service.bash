@@ -194,6 +194,7 @@ public-listen: [":80", "https://:443"]
 public-cert: /etc/pingd/site.crt
 publish: {localhost: site}
 service: {site: "http://127.0.0.1:8950"}
+site: {localhost: {compress: true, header: {Strict-Transport-Security: max-age=31536000}}}
 access-log: /var/log/pingd/access.log
 TEXT
 systemctl start pingd || fail 'it does not start with a public listener'
@@ -201,6 +202,11 @@ wait_until 20 curl --fail --location --cacert /etc/pingd/site.crt http://localho
     fail 'it serves no visitor'
 wait_until 20 grep '"scheme":"https".*"status":200' /var/log/pingd/access.log ||
     fail 'it writes no access log'
+# The rules are those of the guide's shop, and need the libraries that the package brings.
+head=$(curl --silent --http2 --compressed --dump-header - --output /dev/null \
+    --cacert /etc/pingd/site.crt https://localhost/openapi.yaml)
+[[ $head == 'HTTP/2 200'* && $head == *strict-transport-security* ]] ||
+    fail "its response over HTTP/2 is $head"
 has_buffer_file() { [[ -n $(find "/proc/$(property MainPID)/fd" -lname '*/var/tmp/pingd-*') ]]; }
 truncate --size 100M /srv/upload
 curl --silent --limit-rate 2M --cacert /etc/pingd/site.crt -T /srv/upload https://localhost/ &
@@ -210,7 +216,7 @@ kill "$upload"
 systemctl stop pingd
 kill "$site"
 cp /srv/member.yaml $settings
-say "serves visitors on the ports 80 and 443, logs their requests, and buffers their uploads"
+say "serves visitors on the ports 80 and 443, also with HTTP/2, logs them, and buffers their uploads"
 
 systemctl start pingd.socket
 [[ $(curl --silent --max-time 20 http://127.0.0.1:8946/healthz) == '{"status":"ok"}' ]] ||
