@@ -16,6 +16,7 @@ package final class ServerIdentity: Sendable {
     package let renewal: Int64
     /// When the server's own certificate is valid; that ends early if its issuer expires.
     package let validity: Validity
+    /// Whether the issuer expires before the certificate, and so ends `validity`.
     package let endsWithIssuer: Bool
     /// The DNS names of the certificate, in lower case.
     package let hosts: [String]

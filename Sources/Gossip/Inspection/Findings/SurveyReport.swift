@@ -21,7 +21,7 @@ package struct SurveyReport: Equatable, Sendable {
 
     package var unseen: [String] = []
     package var promises: [PromiseBody] = []
-    /// The members that have left, and of which only the name is known.
+    /// The names of the members that have left, and whose tags are not known.
     package var untaggedLeaves: [String] = []
     /// When the last view came, in milliseconds since 1970.
     package let time: Int64

@@ -7,7 +7,7 @@ import Reactor
 
 /// One request on a connection with HTTP/2, for the same handler as a request of HTTP/1.1.
 final class HTTP2Stream: ExchangeOwner {
-    /// How often `bodyProgress` an upload may wait behind the others of its connection.
+    /// An upload waits behind the others of its connection for at most this times `bodyProgress`.
     private static let longestQueueing: Int = 20
 
     private let id: HTTP2Connection.StreamID
@@ -26,7 +26,7 @@ final class HTTP2Stream: ExchangeOwner {
     private var extraWindow: Int = 0
     /// When the client last sent a byte of the body, or was asked for one.
     private var lastContent: Instant
-    /// The same for the uploads that this one waits behind.
+    /// When any upload of the connection last got a byte, as of the last check of the deadlines.
     private var lastTurn: Instant = .origin
     /// Bytes of the response that are in no frame yet, and since when none has gone.
     private var unsent: Int = 0

@@ -122,7 +122,7 @@ enum JoinFailureKind {
 /// A join that is under way: one pass over a list of addresses.
 final class JoinAttempt {
     private(set) var report = JoinReport()
-    /// The obstacles that each address of the list has met.
+    /// The kinds of failure at each address of the list.
     private(set) var failureKinds: [String: Set<JoinFailureKind>] = [:]
     /// The addresses of this machine, with port 0.
     private(set) lazy var ownAddresses = Set(InterfaceAddress.all().map(\.address))

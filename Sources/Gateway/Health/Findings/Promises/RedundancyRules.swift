@@ -14,7 +14,7 @@ struct RedundancyRules {
     private(set) var promises: [PromiseCheck] = []
     private(set) var findings: [FindingBody] = []
     private let members: [MemberFacts]
-    /// The members that have left, and of which only the name is known.
+    /// The names of the members that have left, and whose tags are not known.
     private let untagged: [String]
     private let serving: Set<String>
     private let stopped: [String: MemberFacts]

@@ -62,6 +62,7 @@ package struct HostState: Sendable {
         let isUrgent: Bool
         /// Whether an operator has asked for the order; it then ends those of other gateways.
         let isRequested: Bool
+        /// Whether the claim of another gateway was too old to count.
         let passesOverRival: Bool
         /// Whether a new order will be counted in the budget.
         var reservesBudget: Bool
