@@ -158,9 +158,10 @@ import WireSecurity
                 "--public-acme-secret-file", secret,
             ]
         )
-        try eventually("the stored certificates") {
+        // The certificates are served at once; the tag follows with the first round.
+        try eventually("the stored certificates, and the gateway's tag") {
             let body = try? node.ask("GET /certificates").decoded(CertificatesBody.self)
-            return body?.certificates.count(where: \.isValid) == 2
+            return body?.certificates.count(where: \.isValid) == 2 && body?.gateways == ["one"]
         }
         return node
     }
