@@ -97,8 +97,8 @@ def never_read(port: int, count: int) -> None:
         connection.connect(("127.0.0.1", port))
         connection.sendall(b"GET /large HTTP/1.1\r\nHost: site.test\r\n\r\n")
     for connection in HELD:
-        if (status := connection.recv(12, socket.MSG_PEEK)) != b"HTTP/1.1 200":
-            sys.exit(f"a visitor got {status!r}")
+        if connection.recv(12, socket.MSG_PEEK) != b"HTTP/1.1 200":
+            sys.exit(f"a visitor got {connection.recv(1000)!r}")
     print("open", flush=True)
     signal.pause()
 

@@ -24,7 +24,8 @@ defaults
     http-reuse always
     option splice-request
     option splice-response
-    timeout connect 5s
+    # It includes the TLS handshake, and a thousand at once can take 20 s.
+    timeout connect 1m
     timeout client 5m
     timeout server 5m
 $2
@@ -196,9 +197,11 @@ hold_streams() {
     : > "$scratch/streams"
     python3 scripts/benchmarks/streams.py "$1" $((base + $2)) "$3" > "$scratch/streams" &
     started+=($!)
-    wait_for 180 grep -q open "$scratch/streams" ||
-        { echo "bench: $3 streams did not open" >&2; exit 1; }
+    wait_for 180 has_opened_or_ended $! || true
+    grep -q open "$scratch/streams" || { echo "bench: $3 streams did not open" >&2; exit 1; }
 }
+
+has_opened_or_ended() { grep -q open "$scratch/streams" || ! kill -0 "$1" 2> /dev/null; }
 
 # time_downloads: alone, and then beside visitors who ask for the same and never read. The first
 # download beside them runs while their buffers fill.
