@@ -81,7 +81,9 @@ struct ServedNode {
         host: String? = "localhost",
         body: [UInt8]? = nil
     ) throws -> TestResponse {
-        try open(requestLine, fields: fields, host: host, body: body).lastResponse()
+        try .patient(to: requestLine) {
+            try open(requestLine, fields: fields, host: host, body: body).lastResponse()
+        }
     }
 
     /// What `curl -d BODY …/send` sends, when no type is given.

@@ -138,7 +138,7 @@ import Testing
         try await withServer { server, looks in
             let flood = try TestConnection(server.boundAddress)
             try flood.send("GET /flood HTTP/1.1\r\nHost: a\r\n\r\n")
-            let reader = Task.detached { try? flood.skipUntilClose() }
+            let reader = inBackground { try flood.skipUntilClose() }
             let waiting = try TestConnection(server.boundAddress)
             try waiting.send("GET /stream HTTP/1.1\r\nHost: a\r\n\r\n")
             try eventually { server.statistics.streams == 2 }
@@ -151,7 +151,7 @@ import Testing
                 }
             }
             await server.shutdown(grace: .zero)
-            _ = await reader.value
+            _ = await reader.result
         }
     }
 }

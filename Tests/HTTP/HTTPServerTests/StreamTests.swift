@@ -198,7 +198,7 @@ import Testing
             let client = try TestConnection(server.boundAddress)
             try client.send("GET /tape HTTP/1.1\r\nHost: a\r\n\r\n")
             try eventually { server.statistics.streams == 1 }
-            let reader = Task.detached { try client.restUntilClose() }
+            let reader = inBackground { try client.restUntilClose() }
             await server.shutdown(grace: .seconds(3_600))
             #expect(try await reader.value.hasSuffix("\r\n2\r\na\n\r\n0\r\n\r\n"))
         }

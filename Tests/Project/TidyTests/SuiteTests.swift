@@ -36,6 +36,7 @@ import Testing
         (["socket(AF_"], "TestSocket"),
         (["Task.sleep", "Thread.sleep", "usleep(", "nanosleep(", "poll(nil"], "eventually"),
         (["temporaryDirectory", "NSTemporaryDirectory"], "Temporary"),
+        (["Task.detached"], "inBackground"),
         (["bindPort = 0"], "TestPort"),
     ])
     func `tests do such things only through TestSupport`(ways: [String], instead: String) {

@@ -70,6 +70,15 @@ package func within<Value: Sendable>(
     }
 }
 
+/// Runs `work` beside the test, on a thread that it may block.
+///
+/// A plain task would hold one of the few threads on which the nodes of all tests answer.
+package func inBackground<Value: Sendable>(
+    _ work: @escaping @Sendable () throws -> Value
+) -> Task<Value, any Error> {
+    Task(executorPreference: ThreadPool.shared) { try work() }
+}
+
 /// The pauses of `eventually`, which grow so that a long wait takes little CPU time.
 private struct Polling {
     let limit: Duration

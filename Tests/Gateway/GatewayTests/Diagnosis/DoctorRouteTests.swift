@@ -179,7 +179,7 @@ import Testing
         try await ServedNode.run { served in
             served.node.script.withLock { $0.answersReports = false }
             for path in ["/status", "/doctor"] {
-                let answer = try served.ask("GET \(path)")
+                let answer = try served.open("GET \(path)").lastResponse()
                 #expect(answer.status == 503)
                 #expect(try answer.decoded(ProblemBody.self).code == "node-unresponsive")
             }

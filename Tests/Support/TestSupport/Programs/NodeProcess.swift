@@ -73,8 +73,10 @@ package final class NodeProcess: Sendable {
         fields: [String] = ["Content-Type: application/json"],
         body: String = ""
     ) throws -> TestResponse {
-        try TestConnection(httpAddress, request: line, fields: fields, body: Array(body.utf8))
-            .lastResponse()
+        try .patient(to: line) {
+            try TestConnection(httpAddress, request: line, fields: fields, body: Array(body.utf8))
+                .lastResponse()
+        }
     }
 
     /// Returns as soon as it has that many living members, itself included.
