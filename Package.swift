@@ -188,7 +188,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         ),
     ],
     "Gateway/Health": [
-        module("Findings", "GatewayAPI", "TextForms"),
+        module("Findings", "GatewayAPI", "Messaging", "TextForms"),
         .target(
             name: "GatewayHealth",
             dependencies: [

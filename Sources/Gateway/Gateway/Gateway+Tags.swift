@@ -6,6 +6,7 @@ package import GatewayCluster
 import GatewayRequests
 package import GatewayTraffic
 import Memberlist
+import Messaging
 
 /// The tags of the configuration, which a reload may change.
 extension Gateway {

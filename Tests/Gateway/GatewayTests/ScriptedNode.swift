@@ -133,6 +133,7 @@ final class ScriptedNode: ClusterNode {
         return answer(addresses)
     }
 
+    func putOffCalls(_ isOn: Bool) async {}
     func finishCalls(within limit: Duration) async {}
 
     func leave(timeout: Duration) async throws(LeaveError) {

@@ -14,6 +14,7 @@ import HTTPServer
 import Logging
 import Memberlist
 import MessageBuffers
+import Messaging
 import Serf
 
 /// The parts of an API server that need a node: messages, calls, keys, the proxy and the diagnosis.

@@ -12,7 +12,7 @@ final class HolderDirectory: Sendable {
         var members = QueueMembers()
         /// The members that are away and may have jobs, and when this node has first seen that.
         var absentSince: [String: ContinuousClock.Instant] = [:]
-        /// The members with a disk in any state, except those that were drained and have left.
+        /// The members with a disk in any state, except those that have left without jobs.
         var disks: Int = 0
 
         var absent: [String] { absentSince.keys.sorted() }
@@ -70,7 +70,9 @@ final class HolderDirectory: Sendable {
                 tag = ownRun.map { JobTag(.draining, run: $0) }
             }
             guard let tag else { continue }
-            let isRetired: Bool = member.state == .left && tag.holderState == .draining
+            let isRetired: Bool =
+                member.state == .left && tag.holderState == .draining
+                || member.isGone && tag.holderState == .holding
             if !isRetired { state.view.disks += 1 }
             let isServing = member.isPresent && tag.holderState != .stopped
             let holderState: QueueMember.HolderState =

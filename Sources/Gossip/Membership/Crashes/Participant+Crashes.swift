@@ -200,12 +200,26 @@ extension Participant {
         }
     }
 
-    /// Reports what is known of a crash, and begins to wait for a member that died early.
+    /// Reports what is known of a crash, and begins to wait for a member that may restart.
     ///
     /// `former` is the member before `message` was applied.
     mutating func noteDeath(of former: Member, by message: Dead, at now: Instant) {
         let check = crashChecks.take { $0.target.name == former.name }
-        guard message.from != message.node else { return }
+        let suspicion = Suspicion.floor(
+            multiplier: settings.suspicionMult,
+            members: table.count,
+            probeInterval: settings.probeInterval
+        )
+        // Probes take about three intervals to suspect a member.
+        let end = now + settings.probeInterval * 3 + suspicion
+        guard message.from != message.node else {
+            guard former.name != name, hooks.hasStopped?(former) == true else { return }
+            return awaited.insert(
+                former.name,
+                until: end,
+                isSought: ring.watched.contains(former.name)
+            )
+        }
         if let check, check.isRefused {
             let evidence = check.evidence(healthScore: awareness.score, at: now)
             report(.pingMissed, about: former)
@@ -216,18 +230,11 @@ extension Participant {
         } else if message.from != name {
             report(.declaredDead(by: message.from), about: former)
         }
-        let suspicion = Suspicion.floor(
-            multiplier: settings.suspicionMult,
-            members: table.count,
-            probeInterval: settings.probeInterval
-        )
         // A member that is not pingd passes the message on without its field.
         let isSudden = former.state == .alive || now - former.since < suspicion / 2
         guard message.isRefused || isSudden && settings.detectsCrashes && isWatchable(former) else {
             return
         }
-        // Probes take about three intervals to suspect a member.
-        let end = now + settings.probeInterval * 3 + suspicion
         // Only on evidence: to a slow node, which reads its gossip late, every death is sudden.
         let isRefused = message.isRefused || check?.isRefused == true
         let isSought = isRefused && (message.from == name || ring.watched.contains(former.name))
@@ -244,7 +251,7 @@ extension Participant {
 
     // MARK: Members that may be restarting
 
-    /// Until when a dead member still takes messages and calls; `nil` if it never did.
+    /// Until when an absent member still takes messages and calls; `nil` if it never did.
     package mutating func awaitedUntil(_ name: MemberName) -> Instant? { awaited[name] }
 
     /// Ends the wait for a member that is back, and tells it of the others, which it may not know.
@@ -253,7 +260,7 @@ extension Participant {
         outputs.append(.openStream(nextStream(), to: member.endpoint, .pushPull(join: false)))
     }
 
-    /// Pings crashed members with the verdict, as a probe pings a suspect with the accusation.
+    /// Pings awaited members with the verdict, as a probe pings a suspect with the accusation.
     mutating func seekAwaitedMembers(at now: Instant) {
         guard !awaited.isEmpty else { return }
         for sought in awaited.stillSought(at: now) {

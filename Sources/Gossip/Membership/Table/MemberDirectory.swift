@@ -29,12 +29,11 @@ package final class MemberDirectory: Sendable {
     /// See `Participant.awaitedUntil`.
     package func awaitedUntil(_ name: MemberName) -> Instant? { awaited[name] }
 
-    /// Whether a member takes messages and calls: it lives, or may be restarting after a crash.
+    /// Whether a member takes messages and calls: it lives, or may be restarting.
     package func isAddressable(_ member: Member, at now: Instant) -> Bool {
         switch member.state {
         case .alive, .suspect: true
-        case .dead: awaited[member.name].map { now < $0 } ?? false
-        case .left: false
+        case .dead, .left: awaited[member.name].map { now < $0 } ?? false
         }
     }
 }

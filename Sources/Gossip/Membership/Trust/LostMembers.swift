@@ -146,6 +146,10 @@ extension Participant {
     /// Ends the search for a member that has left, as its application knows, and reports nothing.
     package mutating func stopLooking(for name: MemberName) {
         awaited.remove(name)
+        removeLostMember(name)
+    }
+
+    private mutating func removeLostMember(_ name: MemberName) {
         lostMembers.remove(name)
         if lostMembers.isEmpty { nextReconnect = nil }
     }
@@ -154,7 +158,7 @@ extension Participant {
     mutating func updateLostMembers(_ member: Member, isDead: Bool, at now: Instant) {
         guard isDead || !lostMembers.isEmpty else { return }
         guard member.name != name, searches else { return }
-        guard isDead else { return stopLooking(for: member.name) }
+        guard isDead else { return removeLostMember(member.name) }
         lostMembers.insert(member.name, at: member.endpoint, diedAt: now)
         if nextReconnect == nil { scheduleReconnect(after: now) }
     }

@@ -40,6 +40,8 @@ final class CallEndpoint: DeadlineHandler {
 
     /// Whether the member was already dead, and perhaps restarting, when the call was made.
     private let isForDead: Bool
+    /// The call until its reply, if it is made again after `CallRefusal.restarting`.
+    private var repeatable: OutgoingCall?
     /// See `OutgoingCall.failsFast`.
     private(set) var failsFast: Bool = false
     /// See `OutgoingCall.needsRoute`.
@@ -82,6 +84,9 @@ final class CallEndpoint: DeadlineHandler {
 
     /// Calls a method of the other node, at once or when the lane has room.
     func call(_ outgoing: OutgoingCall, at now: Instant) {
+        if outgoing.isRepeatedAfterRestart, !outgoing.isStreamed, !outgoing.failsFast {
+            repeatable = outgoing
+        }
         var outgoing = outgoing
         unsent.keepExcess(of: &outgoing.body, isStreamed: &outgoing.isStreamed)
         isSending = outgoing.isStreamed
@@ -127,6 +132,7 @@ final class CallEndpoint: DeadlineHandler {
         guard let peer else { return true }
         if let reply = delayedReply { return send(reply, on: peer) }
         guard case .waiting(let outgoing) = route else { return true }
+        guard !peer.hasStopped, peer.refusesUntil == nil || repeatable == nil else { return false }
         do throws(LaneSendError) {
             let call = try peer.lane.call(
                 outgoing.method,
@@ -147,10 +153,7 @@ final class CallEndpoint: DeadlineHandler {
         return true
     }
 
-    private func cancelTimer() {
-        if let timer { calls.loop.cancel(timer) }
-        timer = nil
-    }
+    private func cancelTimer() { timer.take().map(calls.loop.cancel) }
 
     /// The call has waited too long for its lane, or for a reply within this node.
     func deadlineHasCome() {
@@ -270,10 +273,22 @@ final class CallEndpoint: DeadlineHandler {
 
     func received(_ status: LaneStatus, _ body: [UInt8], isStreamed: Bool) {
         guard !isEnded else { return }
+        if let outgoing = repeatable.take(), status == .busy, body == CallRefusal.restarting.body {
+            return callAgain(outgoing, at: calls.loop.now)
+        }
         isAnswered = true
         isReceiving = isStreamed
         observer.receive(.reply(status, body: body, isStreamed: isStreamed))
         closeIfComplete()
+    }
+
+    private func callAgain(_ refused: consuming OutgoingCall, at now: Instant) {
+        if isSending { onLane { $0.cancel($1, .cancelled) } }
+        leaveLane()
+        (unsent, frame) = (SendBuffer(), 0)
+        peer?.refusesUntil = now + CallRefusal.pause
+        refused.timeout = deadline.map { $0 - now }
+        call(refused, at: now)
     }
 
     func received(_ bytes: [UInt8], isLast: Bool) {
@@ -362,11 +377,14 @@ final class CallEndpoint: DeadlineHandler {
         route = .draining
     }
 
-    private func close() {
+    private func leaveLane() {
         if case .lane(let call) = route { peer?.calls[call] = nil }
-        if let place = place.take() {
-            peer?.shares.release(place.share, isStreamed: place.isStreamed)
-        }
+        guard let place = place.take() else { return }
+        peer?.shares.release(place.share, isStreamed: place.isStreamed)
+    }
+
+    private func close() {
+        leaveLane()
         route = .ended
         isPlain = false
         unread = ReceiveBuffer()

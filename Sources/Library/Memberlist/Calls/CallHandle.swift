@@ -105,6 +105,8 @@ package struct OutgoingCall: Sendable {
     package var failsFast: Bool = false
     /// Whether the call ends when its member lives, and has been unreachable for some seconds.
     package var needsRoute: Bool = false
+    /// Whether the call is made again if its member refuses it because it restarts.
+    package var isRepeatedAfterRestart: Bool = true
     /// Names the user of a call that may last for days.
     ///
     /// Beyond that user's share of the lane, the call ends at once with `overloaded`.

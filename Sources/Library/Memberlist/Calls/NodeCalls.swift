@@ -14,8 +14,8 @@ final class NodeCalls {
     var counts = CallCounts()
     private var endpoints: [CallID: CallEndpoint] = [:]
     private var lastIncoming: UInt64 = 0
-    /// Whether the callers of this node's methods get `busy`, because the node is about to leave.
-    var refusesCalls = false
+    /// Why the callers of this node's methods get `busy`; `nil` while they are served.
+    var refusal: CallRefusal?
 
     init(_ node: LaneLoop) {
         self.node = node
@@ -53,7 +53,9 @@ final class NodeCalls {
         let name = MemberName(outgoing.member)
         guard let member = node.members[name] else { throw .unknownMember }
         if member.name == node.name { return nil }
-        guard node.isAddressable(member) else { throw .memberNotAlive }
+        guard node.isAddressable(member), !(outgoing.failsFast && member.state == .left) else {
+            throw .memberNotAlive
+        }
         guard node.lanes.carries(member) else {
             throw node.lanes.hasLanes(member) ? .unreachable : .notCapable
         }
@@ -121,7 +123,7 @@ final class NodeCalls {
         case "ping": call.handle.perform(.reply(.ok, body: [], isStreamed: false))
         case "echo": return Self.echo(call)
         default:
-            guard !refusesCalls else { return Self.refuse(call) }
+            if let refusal { return Self.refuse(call, saying: refusal.body) }
             if let method = node.methods[call.method] ?? node.delegate?.method(named: call.method) {
                 return CallObserver(method(call))
             }
@@ -133,8 +135,8 @@ final class NodeCalls {
         return CallObserver { _ in }
     }
 
-    private static func refuse(_ call: IncomingCall) -> CallObserver {
-        call.handle.perform(.reply(.busy, body: [], isStreamed: false))
+    private static func refuse(_ call: IncomingCall, saying body: [UInt8] = []) -> CallObserver {
+        call.handle.perform(.reply(.busy, body: body, isStreamed: false))
         return CallObserver { _ in }
     }
 

@@ -4,8 +4,32 @@ import Determinism
 import Messaging
 import Reactor
 
+/// Why a node that ends takes no calls; the body of its reply `busy` tells the caller.
+enum CallRefusal {
+    case leaving
+    /// The node is expected back, so the caller makes its call again.
+    case restarting
+
+    /// The pause before a call is made again.
+    static let pause: Duration = .milliseconds(100)
+
+    var body: [UInt8] { self == .restarting ? Array("restarting".utf8) : [] }
+}
+
 /// Waits for calls before a leave; pingd does so when it ends.
 extension Node {
+    /// Has callers wait for this node's restart, or serves them again.
+    package func putOffCalls(_ isOn: Bool) async {
+        await changeCalls { $0.refusal = isOn ? .restarting : nil }
+    }
+
+    /// Returns when each traffic thread has made the change.
+    private func changeCalls(_ change: @escaping @Sendable (NodeCalls) -> Void) async {
+        await answer(ifStopped: ()) { node, answer in
+            node.lanes.threads.ask({ change($0.calls) }) { _ in answer.fulfil(()) }
+        }
+    }
+
     /// Takes no new calls, and waits until the calls that are under way have ended.
     ///
     /// Call this before ``leave(timeout:)``: members of the first release end their lane to a node
@@ -15,9 +39,7 @@ extension Node {
     /// - Parameter limit: the longest time to wait.
     package func finishCalls(within limit: Duration) async {
         // Every thread refuses calls before the node shows that it is not ready.
-        await answer(ifStopped: ()) { node, answer in
-            node.lanes.threads.ask({ $0.calls.refusesCalls = true }) { _ in answer.fulfil(()) }
-        }
+        await changeCalls { $0.refusal = $0.refusal ?? .leaving }
         await answer(ifStopped: ()) { node, answer in
             node.readiness.isLeaving = true
             let threads: Gathering<Void> = Gathering { _ in answer.fulfil(()) }

@@ -143,7 +143,7 @@ final class LanePool {
             at: now
         )
         lane.dialer.allowsDetours = detours.areAllowed(with: member.name)
-        lane.dialer.isPeerAlive = member.state != .dead
+        lane.dialer.isPeerAlive = member.state == .alive || member.state == .suspect
         let peer = PeerLane(
             member.name,
             at: member.endpoint,
@@ -152,7 +152,7 @@ final class LanePool {
             pool: self
         )
         peers[member.name] = peer
-        if member.state == .dead, node.isAddressable(member) { memberDied(member.name) }
+        if !peer.lane.dialer.isPeerAlive, node.isAddressable(member) { memberDied(member.name) }
         return peer
     }
 
@@ -205,6 +205,7 @@ final class LanePool {
         }
         peer.losesCallsWithConnection = false
         peer.awaitedUntil = nil
+        peer.hasStopped = false
         peer.capability = LaneCapability(metadata: member.metadata)
         if peer.endpoint != member.endpoint {
             // The connections to the old address are dead.
@@ -214,19 +215,22 @@ final class LanePool {
         if peer.capability == nil, !peer.hasNoWork { drop(peer) }
     }
 
-    /// A member was declared dead; a connection that still stands proves otherwise.
+    /// A member was declared dead, or has stopped; its lane waits for its restart.
     func memberDied(_ name: MemberName) {
         guard let peer = peers[name] else { return }
         peer.losesCallsWithConnection = true
         peer.lane.dialer.isPeerAlive = false
         peer.awaitedUntil = node.members.awaitedUntil(name)
+        peer.hasStopped = node.members[name]?.state == .left
         peer.touch()
     }
 
     /// A member has left, and finishes what is under way before it ends.
     ///
-    /// Its lane goes on until the connection ends, or the table forgets the member.
+    /// Unless the member has only stopped, its lane goes on until the connection ends, or the table
+    /// forgets the member.
     func memberLeft(_ name: MemberName) {
+        guard node.members[name].map(node.isAddressable) != true else { return memberDied(name) }
         guard let peer = peers[name], peer.lane.current != nil, !peer.isIdle else {
             return memberRemoved(name)
         }

@@ -42,6 +42,10 @@ final class PeerLane: DeadlineHandler {
     var losesCallsWithConnection = false
     /// Until when calls that are not written wait all the same, because the member may restart.
     var awaitedUntil: Instant?
+    /// Whether new calls wait, because the member has stopped; its last connection would lose them.
+    var hasStopped: Bool = false
+    /// Until when calls wait that the member has refused because it restarts.
+    var refusesUntil: Instant?
     /// Whether the member's port has refused the last dial.
     var isRefused: Bool = false
     private(set) var isDropped = false
@@ -108,6 +112,7 @@ final class PeerLane: DeadlineHandler {
         guard !endsWithConnection || lane.current != nil else { return pool.drop(self) }
         let now = pool.now
         if let end = awaitedUntil, end <= now { awaitedUntil = nil }
+        if let end = refusesUntil, end <= now { refusesUntil = nil }
         if losesCallsWithConnection, lane.current == nil { loseCalls() }
         messages.fill(&lane)
         waitingSince = messages.isEmpty ? nil : waitingSince ?? now
@@ -152,6 +157,7 @@ final class PeerLane: DeadlineHandler {
     /// Sets the timer for the earliest deadline of the lane and its connections.
     private func arm(at now: Instant) {
         var next = min(lane.nextDeadline ?? .distantFuture, awaitedUntil ?? .distantFuture)
+        if let refusesUntil { next = min(next, refusesUntil) }
         for socket in sockets {
             next = min(next, socket.connection.nextDeadline(with: lane) ?? .distantFuture)
         }

@@ -69,7 +69,7 @@ final class EventDispatcher {
             node.lanes.tell(of: member.name) { $0.lanes.memberDied(member.name) }
             publish(MemberEvent.died, member, "member dead")
         case .died(let member), .left(let member):
-            node.participant.stopLooking(for: member.name)
+            if member.state == .dead { node.participant.stopLooking(for: member.name) }
             node.evidence.forget(member.name)
             node.lanes.tell(of: member.name) { $0.lanes.memberLeft(member.name) }
             publish(MemberEvent.left, member, "member left")

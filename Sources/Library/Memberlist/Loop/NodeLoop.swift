@@ -4,6 +4,7 @@ import Determinism
 import Logging
 import MemberAddresses
 import Membership
+import Messaging
 import Reactor
 import Wire
 import WireSecurity
@@ -116,6 +117,9 @@ final class NodeLoop {
         )
         participant.hooks = ParticipantHooks(settings.hooks, clock: wallClock)
         participant.hooks.hasLanes = { LanePool.announcesLanes($0) }
+        participant.hooks.hasStopped = {
+            LanePool.announcesLanes($0) && MemberEnding.isStop(leavingWith: $0.metadata)
+        }
     }
 
     var boundAddress: SocketAddress { sockets.packets.address }
@@ -238,7 +242,7 @@ final class NodeLoop {
             clock: wallClock,
             address: zones.text(of: member.endpoint),
             hasLeft: serf.hasLeft(member),
-            awaitedUntil: member.state == .dead ? participant.awaitedUntil(member.name) : nil
+            awaitedUntil: participant.awaitedUntil(member.name)
         )
     }
 

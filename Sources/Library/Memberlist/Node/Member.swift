@@ -63,16 +63,20 @@ public struct Member: Sendable, Equatable {
     /// The time of the last change of `state`, in milliseconds since 1970-01-01T00:00:00Z, by the
     /// local clock.
     public let sinceUnixMilliseconds: Int64
-    /// Until when a member that has crashed may be restarting.
+    /// Until when a member that has crashed or stopped may be restarting.
     var awaitedUntil: Instant?
+    /// True for a member that is listed as left, and is expected back; see `MemberEnding`.
+    package let hasStopped: Bool
     /// Whether a member that is listed as left had crashed; only pingd's roster sets this.
     package var hasCrashed: Bool = false
 
     /// Whether messages and calls that name the member are taken now.
     package var isAddressable: Bool {
-        state == .alive || state == .suspect
-            || state == .dead && awaitedUntil.map { MonotonicClock.now < $0 } ?? false
+        state == .alive || state == .suspect || awaitedUntil.map { MonotonicClock.now < $0 } == true
     }
+
+    /// Whether the member is gone for good, so that nothing is kept for it unless it is named.
+    package var isGone: Bool { state == .left && !hasStopped }
 
     package init(
         name: String,
@@ -92,6 +96,7 @@ public struct Member: Sendable, Equatable {
         self.protocolVersions = protocolVersions
         self.delegateVersions = delegateVersions
         self.sinceUnixMilliseconds = sinceUnixMilliseconds
+        hasStopped = state == .left && MemberEnding.isStop(leavingWith: metadata)
     }
 }
 
@@ -240,6 +245,7 @@ extension Member {
         protocolVersions = .protocol(member.versions)
         delegateVersions = .delegate(member.versions)
         sinceUnixMilliseconds = clock.unixMilliseconds(at: member.since)
+        hasStopped = state == .left && MemberEnding.isStop(leavingWith: metadata)
     }
 }
 

@@ -83,7 +83,9 @@ final class BatchQueue {
         let message = batch.messages[copies[next].message]
         var recipient = recipient(of: message)
         if case .lane = recipient.path {
-            guard let present = node.members[member.name], present.state != .left else {
+            guard let present = node.members[member.name],
+                present.state != .left || node.isAddressable(present)
+            else {
                 return failRest()
             }
             if let peer = node.lanes.peer(present) {

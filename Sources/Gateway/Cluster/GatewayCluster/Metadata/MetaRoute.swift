@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Findings
+import Findings
 import GatewayAPI
 package import GatewayRequests
 import HTTP1
@@ -8,6 +8,7 @@ package import HTTPServer
 import JSONText
 package import Logging
 package import Memberlist
+package import Messaging
 import Synchronization
 
 /// `GET`, `PUT` and `PATCH /meta`: this node's tags, gossiped to all.
@@ -177,15 +178,11 @@ package final class MetadataEditor: Sendable {
         metadata.withLock { if $0 == refused { $0 = previous } }
     }
 
-    /// Tells whether the node only stops or is retired, if other members would miss it.
+    /// Tells whether the node only stops or is retired.
     ///
     /// Returns when the members have been told, or after `timeout`.
-    package func announce(_ ending: MemberTags.Ending, within timeout: Duration) async {
-        let metadata: OwnMetadata = present
-        let isMissed: Bool =
-            metadata.services != nil || metadata[.sites] != nil || metadata[.stoppedServices] != nil
-            || MemberTags(inMetadata: metadata.bytes).hasExpectation
-        guard isMissed, metadata[.ending] != MemberTags.Ending.leave.rawValue else { return }
+    package func announce(_ ending: MemberEnding, within timeout: Duration) async {
+        guard present[.ending] != MemberEnding.leave.rawValue else { return }
         let (told, continuation) = AsyncStream<Void>.makeStream()
         do throws(Problem) {
             try change(timeout: timeout) { present in

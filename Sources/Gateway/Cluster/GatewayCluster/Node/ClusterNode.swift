@@ -35,6 +35,7 @@ package protocol ClusterNode: MemberSource {
     var loops: [LoopRemote] { get }
 
     func join(_ addresses: [String], timeout: Duration) async -> [JoinOutcome]?
+    func putOffCalls(_ isOn: Bool) async
     func finishCalls(within limit: Duration) async
     func leave(timeout: Duration) async throws(LeaveError)
     func abandon(_ name: String)

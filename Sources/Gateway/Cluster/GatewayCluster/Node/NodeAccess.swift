@@ -34,8 +34,8 @@ package struct NodeAccess: Sendable {
         body: [UInt8] = [],
         within timeout: Duration
     ) async throws(CallError) -> [UInt8] {
-        let outgoing = OutgoingCall(member, method.rawValue, body: body, timeout: timeout)
-        return try await outgoing.reply(atMost: method.rules.replyLimit, by: node.call)
+        try await method.call(to: member, body: body, within: timeout)
+            .reply(atMost: method.rules.replyLimit, by: node.call)
     }
 
     /// The same; `whenBegun` gets a function with which any thread can end the call as lost.
@@ -46,7 +46,7 @@ package struct NodeAccess: Sendable {
         within timeout: Duration,
         whenBegun: @escaping @Sendable (_ giveUp: @escaping @Sendable () -> Void) -> Void
     ) async throws(CallError) -> [UInt8] {
-        let outgoing = OutgoingCall(member, method.rawValue, body: body, timeout: timeout)
+        let outgoing: OutgoingCall = method.call(to: member, body: body, within: timeout)
         return try await outgoing.reply(atMost: method.rules.replyLimit) {
             [node] outgoing, listener in
             let handle = node.call(outgoing, listener)
@@ -76,6 +76,19 @@ package struct NodeAccess: Sendable {
                 return .failure(error)
             }
         }
+    }
+}
+
+extension PeerMethod {
+    /// Only calls for which a client has named the member wait for its restart.
+    ///
+    /// The others have another member to ask, or a retry of their own.
+    fileprivate func call(to member: String, body: [UInt8], within timeout: Duration)
+        -> OutgoingCall
+    {
+        var outgoing = OutgoingCall(member, rawValue, body: body, timeout: timeout)
+        outgoing.isRepeatedAfterRestart = [.read, .report, .query].contains(self)
+        return outgoing
     }
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Messaging
 import TextForms
 
 /// The tags that only pingd sets, beside `pingd` itself and the tag of services.
@@ -12,7 +13,7 @@ package enum ReservedTag: String, CaseIterable, Sendable {
     case sites = "pingd.sites"
     /// Of a gateway that orders certificates; changes at each start.
     case certificates = "pingd.acme"
-    /// Of a node that ends: a `MemberTags.Ending`.
+    /// Of a node that ends: a `MemberEnding`.
     case ending = "pingd.end"
     /// The services that have stopped at the member, and are expected back: `NAME:TIME;…`.
     case stoppedServices = "pingd.idle"
@@ -33,13 +34,6 @@ package enum ReservedTag: String, CaseIterable, Sendable {
 
 /// What a member's tags say of its duties, which is known also from outside.
 package struct MemberTags: Sendable {
-    package enum Ending: String, Sendable {
-        /// The process ends, and is expected back.
-        case stop
-        /// The operator has retired the member.
-        case leave
-    }
-
     /// The members that have the same tag `role`, in one region or data centre.
     struct Group: Hashable, Sendable {
         let role: String?
@@ -49,7 +43,7 @@ package struct MemberTags: Sendable {
     /// The values of `expect` that are read.
     private static let groupSizes: ClosedRange<Int> = 1...1_000
 
-    var ending: Ending?
+    var ending: MemberEnding?
     /// When each of them has stopped, in seconds since 1970.
     var stoppedServices: [String: UInt32] = [:]
     /// The digest of a gateway's sites.
@@ -65,7 +59,7 @@ package struct MemberTags: Sendable {
     var hasStoppedJobs: Bool = false
 
     package init(_ tags: [String: String] = [:]) {
-        ending = tags[ReservedTag.ending.rawValue].flatMap(Ending.init)
+        ending = MemberEnding(tags: tags)
         for entry in tags[ReservedTag.stoppedServices.rawValue]?.parts(separatedBy: ";") ?? [] {
             let parts: [String] = entry.parts(separatedBy: ":")
             // The name goes into a command that people copy.
@@ -98,7 +92,7 @@ package struct MemberTags: Sendable {
 extension MemberFacts {
     /// Whether the member ends or has ended without being retired.
     ///
-    /// A leave whose tag has not arrived counts as a stop, which errs away from "well".
+    /// A member of another program counts too, since its group may miss it.
     var isStopped: Bool {
         state == .left ? !tags.isRetired : state == .alive && tags.ending == .stop
     }

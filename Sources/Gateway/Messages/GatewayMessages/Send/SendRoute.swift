@@ -253,12 +253,12 @@ extension SentMessage {
 extension Recipients {
     /// Returns the recipients of a durable message by name, each once.
     ///
-    /// A named member may be dead, or unknown; the others are all members that have not left.
+    /// A named member may be dead, or unknown; the others are all members that may come back.
     func durableNames(in snapshot: MemberSnapshot) -> [String] {
         switch self {
         case .everyoneElse:
             return snapshot.members
-                .filter { $0.state != .left && !snapshot.isLocal($0) }
+                .filter { !$0.isGone && !snapshot.isLocal($0) }
                 .map(\.name)
         case .named(let names):
             guard names.count > 1 else { return names }
