@@ -74,6 +74,14 @@ extension Gateway {
         }
     }
 
+    /// Returns when the instances have had their first check, or after a moment.
+    ///
+    /// A node that joins before that announces them as starting, and their requests must wait.
+    package func awaitFirstChecks() async { await core.node?.localServices.awaitFirstChecks() }
+
+    /// Ends the part of the start in which every early request waits; see `Startup`.
+    package func notePrepared() { core.roster.notePrepared() }
+
     /// `nil` for an observer.
     package var forwarder: Forwarder? { core.node?.forwarder }
 

@@ -117,7 +117,9 @@ package final class Gateway: Sendable {
                 all.append(try GatewayListener(.proxy, on: address, node.proxyRoutes, core))
             }
             if let address = core.settings.sqs {
-                all.append(try GatewayListener(.sqs, on: address, node.sqs.routes, core))
+                var routes: Router = node.sqs.routes
+                routes.hold = core.roster.hold { _, _ in true }
+                all.append(try GatewayListener(.sqs, on: address, routes, core))
             }
             node.certificates.adopt(published)
             for listener in published.listeners where listener.isSecure {

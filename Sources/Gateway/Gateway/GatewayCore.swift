@@ -20,6 +20,14 @@ import TLS
 /// This type has what any source allows: the members, their history and their events.
 /// `NodeFeatures` has the rest if the source is a node, and `ObserverRoutes` if it is an observer.
 package final class GatewayCore: ObserverDelegate {
+    /// The beginnings of the paths that need the members, beside those of routes that send.
+    ///
+    /// Routes about the node itself never wait for its start: they tell why it does not join.
+    private static let pathsAboutMembers: [String] = [
+        "/members", "/nodes/", "/owner", "/services", "/sd/", "/queues", "/jobs/", "/keys",
+        "/coordinates", "/rtt", "/traffic",
+    ]
+
     let settings: GatewaySettings
     let logger: Logger
     package let roster: Roster
@@ -48,7 +56,13 @@ package final class GatewayCore: ObserverDelegate {
         self.logger = logger
         let feed = parts.feed
         let history = parts.history
-        roster = Roster(source, history: history, search: settings.search, timeouts: parts.timeouts)
+        roster = Roster(
+            source,
+            history: history,
+            search: settings.search,
+            timeouts: parts.timeouts,
+            startup: parts.startup
+        )
         admission = AccessControl(
             AccessPolicy(settings, isUnix: settings.isUnix),
             RefusedTokens(logger: logger),
@@ -83,6 +97,9 @@ package final class GatewayCore: ObserverDelegate {
         }
         node?.add(to: &routes)
         observing?.add(to: &routes)
+        routes.hold = roster.hold { group, path in
+            group == .send || Self.pathsAboutMembers.contains(where: path.hasPrefix)
+        }
         self.routes = routes
         methods = node?.methods(reading: routes) ?? [:]
     }
@@ -126,6 +143,8 @@ package final class GatewayCore: ObserverDelegate {
     // MARK: NodeDelegate
 
     package var formerMembers: [(name: String, address: String)] { parts.formerMembers }
+    package var defersJoin: Bool { parts.startup.defersJoin }
+
     package var nextSerfEventTime: UInt64? { parts.feed.userEvents.marks.nextSerfTime }
     package var pingPong: PingPongSettings? { parts.pingPong }
     package var acknowledgesMessages: Bool { parts.feed.acknowledgesMessages }

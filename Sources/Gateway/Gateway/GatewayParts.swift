@@ -24,6 +24,7 @@ package struct GatewayParts: Sendable {
     /// `nil` for a node that answers no DNS queries.
     package var dns: DNSServer?
     package var accessLog = AccessLog()
+    package var startup = Startup()
     package var hooks = GatewayHooks()
     /// See `NodeDelegate.formerMembers`.
     package var formerMembers: [(name: String, address: String)] = []

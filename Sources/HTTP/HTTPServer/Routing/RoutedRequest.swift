@@ -30,7 +30,7 @@ final class RoutedRequest: Sendable {
     /// The common names of the client's certificate.
     let clientNames: [String]
     /// The group of the route; `nil` if no handler was found.
-    private let group: RouteGroup?
+    let group: RouteGroup?
     /// See `Request.require`.
     private let furtherGroups = Mutex<Set<RouteGroup>>([])
 

@@ -46,6 +46,9 @@ package struct Router: Sendable {
     /// As with `admission`, the result may depend only on them and on `admissionVersion`.
     package var fieldChange: @Sendable (HeaderFields) -> FieldChange? = { _ in nil }
 
+    /// Puts off the handlers that get a whole body; `nil` if none ever waits.
+    package var hold: RequestHold?
+
     package init() {}
 
     /// Adds the handler of `method` at `pattern`, for clients that may use `group`.
@@ -150,6 +153,23 @@ package struct Router: Sendable {
             methods.append(method)
         }
         return methods
+    }
+}
+
+/// Makes requests wait before their handler runs, such as those that come during a start.
+///
+/// A request whose client leaves meanwhile is dropped: the client may have repeated it elsewhere.
+package struct RequestHold: Sendable {
+    /// Returns how long a request waits at most; `nil` if it need not wait.
+    package typealias Remaining = @Sendable (RouteGroup?, _ path: String) -> Duration?
+
+    /// Woken when `remaining` may have become `nil`.
+    let topic: Topic
+    let remaining: Remaining
+
+    package init(topic: Topic, remaining: @escaping Remaining) {
+        self.topic = topic
+        self.remaining = remaining
     }
 }
 

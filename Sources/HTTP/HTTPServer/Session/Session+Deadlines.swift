@@ -26,7 +26,7 @@ extension Session {
         if !isClosed, let pending, pending.isOverdue(at: now) {
             switch pending.kind {
             case .later(_, let onDeadline): answer(pending, with: onDeadline())
-            case .parked: checkParked(last: true)
+            case .parked, .held: checkParked(last: true)
             }
         }
         exchange?.checkDeadline(at: now)

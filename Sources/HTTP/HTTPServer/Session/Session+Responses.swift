@@ -71,13 +71,22 @@ extension Session {
         endTurn()
     }
 
-    /// Completes a parked request if its handler has a response now.
+    /// Completes a parked request if its handler has a response now, or runs that of a held one.
     func checkParked(last: Bool) {
-        guard let pending, case .parked(_, let check) = pending.kind else { return }
-        if let response = check(last) {
-            answer(pending, with: response)
-        } else if last {
-            answer(pending, with: server.router.problem(.overloaded))
+        guard let pending else { return }
+        switch pending.kind {
+        case .later: break
+        case .parked(_, let check):
+            if let response = check(last) {
+                answer(pending, with: response)
+            } else if last {
+                answer(pending, with: server.router.problem(.overloaded))
+            }
+        case .held(let hold, let handler):
+            guard let request = pending.metadata.request,
+                last || hold.remaining(request.group, request.path) == nil
+            else { return }
+            answer(pending) { follow(handler(), $0) }
         }
     }
 }
@@ -103,6 +112,8 @@ final class PendingReply {
     enum Kind {
         case later(whenGone: (@Sendable () -> Void)?, onDeadline: @Sendable () -> Response)
         case parked(on: Topic, check: @Sendable (_ last: Bool) -> Response?)
+        /// The handler has not run yet.
+        case held(by: RequestHold, handler: () -> Reply)
     }
 
     let kind: Kind
@@ -129,9 +140,13 @@ final class PendingReply {
         if case .later(let whenGone, _) = kind { whenGone } else { nil }
     }
 
-    /// The topic of a parked request.
+    /// The topic of a parked or held request.
     var topic: Topic? {
-        if case .parked(let topic, _) = kind { topic } else { nil }
+        switch kind {
+        case .later: nil
+        case .parked(let topic, _): topic
+        case .held(let hold, _): hold.topic
+        }
     }
 }
 

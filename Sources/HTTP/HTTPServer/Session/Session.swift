@@ -285,7 +285,13 @@ final class Session: ServedConnection, DeadlineHandler {
         case .run(let handler):
             let request = request(dispatch, body, metadata)
             let responder = Responder(server: server.mailbox, session: id, request: requestNumber)
-            return follow(handler(request, responder), metadata)
+            guard let hold = server.router.hold,
+                let time = hold.remaining(dispatch.group, dispatch.path)
+            else { return follow(handler(request, responder), metadata) }
+            wait(.held(by: hold) { handler(request, responder) }, for: time, metadata)
+            // The hold may have ended before the session began to wait.
+            server.lookAgain(at: self)
+            return .wait
         case .pass(let handler):
             let request = request(dispatch, [], metadata)
             let exchange = StreamedExchange(
@@ -311,7 +317,7 @@ final class Session: ServedConnection, DeadlineHandler {
         return server.begin(dispatch)
     }
 
-    private func follow(_ reply: consuming Reply, _ metadata: RequestMetadata) -> ServerEffect {
+    func follow(_ reply: consuming Reply, _ metadata: RequestMetadata) -> ServerEffect {
         switch consume reply {
         case .now(let response):
             return respond(response, metadata)

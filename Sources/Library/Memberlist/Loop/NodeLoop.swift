@@ -139,14 +139,19 @@ final class NodeLoop {
         serf.begin()
         run(participant.start(at: loop.now))
         threads.remotes[0].postToLanes { $0.pingPong?.begin() }
-        try packets.begin()
-        try inbound.begin()
         publishIfChanged()
         scheduleFlush()
-        joins.begin()
+        if delegate?.defersJoin != true { try beginJoining() }
         publishMetricsPeriodically()
         publishActivityPeriodically()
         checkQueuesPeriodically()
+    }
+
+    /// Reads the sockets, in which members that look for this node have waited, and joins.
+    func beginJoining() throws(Errno) {
+        try packets.begin()
+        try inbound.begin()
+        joins.begin()
     }
 
     /// Closes everything and ends the threads, without telling the peers (protocol §14).

@@ -207,6 +207,19 @@ public final class Node: Sendable {
     /// Runs `action` when the node has shut down, also by itself; it must not block.
     package func whenStopped(_ action: @escaping @Sendable () -> Void) { remote.whenClosed(action) }
 
+    /// Lets the cluster hear of the node; see `NodeDelegate.defersJoin`.
+    package func beginJoining() async throws(NodeStartError) {
+        let failure: Errno? = await answer(ifStopped: nil) { node, answer in
+            do throws(Errno) {
+                try node.beginJoining()
+                answer.fulfil(nil)
+            } catch {
+                answer.fulfil(error)
+            }
+        }
+        if let failure { throw .system(operation: "watch a socket", errno: failure.code) }
+    }
+
     /// Runs `work` on the gossip thread, in order with the delegate's events; it must not block.
     package func perform(_ work: @escaping @Sendable () -> Void) { post { _ in work() } }
 

@@ -16,6 +16,8 @@ package protocol NodeDelegate: Sendable {
     /// From the start on they are asked whether they live, like members that died. If the join list
     /// is empty, the node is ready without having reached one of them.
     var formerMembers: [(name: String, address: String)] { get }
+    /// Whether the node neither joins nor answers members before `Node.beginJoining()`.
+    var defersJoin: Bool { get }
     /// The Lamport time after the latest Serf event that an earlier run has delivered.
     var nextSerfEventTime: UInt64? { get }
     /// The settings of the ping/pong game; `nil` turns it off.
@@ -60,6 +62,7 @@ package protocol NodeDelegate: Sendable {
 }
 
 extension NodeDelegate {
+    package var defersJoin: Bool { false }
     package var hasRoomForMessages: Bool { true }
     package var confirmsOwnMessages: Bool { false }
     package var proxyMethods: [String] { [] }

@@ -14,6 +14,7 @@ final class PacketTransport: ReadinessHandler {
 
     private unowned let node: NodeLoop
     private let socket: DatagramSocket
+    private var hasBegun: Bool = false
     private var outbox = PacketOutbox()
     /// Whether the message that is being handled shared its packet with others.
     private(set) var isReadingCompound = false
@@ -31,13 +32,17 @@ final class PacketTransport: ReadinessHandler {
     /// Packets that the system has dropped because its buffer was full.
     var overruns: UInt64 { UInt64(socket.overruns) }
 
-    func begin() throws(Errno) { try node.loop.register(socket.number, for: .read, handler: self) }
+    func begin() throws(Errno) {
+        try node.loop.register(socket.number, for: .read, handler: self)
+        hasBegun = true
+    }
 
     func shutDown() { node.loop.deregister(socket.number) }
 
     func ready(_ readiness: Readiness) { receive() }
 
     func receive() {
+        guard hasBegun else { return }
         var taken = 0
         while taken < Self.datagramsPerTurn {
             do throws(Errno) {

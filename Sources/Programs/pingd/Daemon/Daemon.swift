@@ -2,6 +2,8 @@
 
 import Dispatch
 import Gateway
+import GatewayCluster
+import GatewayMessages
 import GatewayRequests
 import GatewayTraffic
 import Glibc
@@ -96,6 +98,8 @@ struct Daemon: Sendable {
         parts.formerMembers = try await formerMembers(in: journal)
         parts.pingPong = configuration.pingPong
         parts.pingPong?.transcript = transcript
+        parts.startup = Startup(limit: Startup.limit)
+        parts.calls = CallBroker(expectsWorkersUntil: parts.startup.end)
         let settings = configuration.nodeSettings
         let (node, core) = try await awaitingAddress {
             [parts] () async throws(StartFailure) in
@@ -117,8 +121,14 @@ struct Daemon: Sendable {
         if let dns = parts.dns {
             logger.info("DNS is listening", metadata: ["address": "\(dns.address)"])
         }
-        do {
-            return (node, try startGateway(core))
+        do throws(StartFailure) {
+            let gateway: Gateway = try startGateway(core)
+            // The members' first news of this node has all its instances, so none is missed.
+            await gateway.awaitFirstChecks()
+            do { try await node.beginJoining() } catch { throw StartFailure(error) }
+            gateway.notePrepared()
+            gateway.logListeners()
+            return (node, gateway)
         } catch {
             await leave(node, within: .seconds(1))
             await node.shutdown()
@@ -135,7 +145,6 @@ struct Daemon: Sendable {
         gateway.note(isReloaded: reportCertificates(of: configuration))
         gateway.forwarder?.adopt(try configuration.prepareForwards(at: gateway))
         guard let reason = gateway.replaceServices(configuration.serviceSettings) else {
-            gateway.logListeners()
             return gateway
         }
         throw StartFailure(sentence: "service: \(reason)", exitStatus: .system)

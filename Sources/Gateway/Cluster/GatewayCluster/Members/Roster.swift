@@ -36,6 +36,7 @@ package final class Roster: Sendable {
     package let topic = Topic()
     package let records = RecordStore()
     package let tags = ParsedTags()
+    package let startup: Startup
     private let source: any MemberSource
     private let history: MemberHistory
     private let search: ClusterSearch
@@ -51,8 +52,10 @@ package final class Roster: Sendable {
         _ source: any MemberSource,
         history: MemberHistory,
         search: ClusterSearch = .joinList,
-        timeouts: Timeouts = Timeouts()
+        timeouts: Timeouts = Timeouts(),
+        startup: Startup = Startup()
     ) {
+        self.startup = startup
         self.source = source
         self.history = history
         self.search = search

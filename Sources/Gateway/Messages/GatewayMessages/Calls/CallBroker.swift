@@ -32,7 +32,15 @@ package final class CallBroker: Sendable {
     /// The most bytes that the body of a call or a reply may have.
     let bodyLimit: Int
 
-    package init(_ limits: CallQueueLimits = CallQueueLimits(), bodyLimit: Int = 1 << 20) {
+    /// Until when a method without a worker may still get one, because the node has just started.
+    private let workersExpectedUntil: ContinuousClock.Instant
+
+    package init(
+        _ limits: CallQueueLimits = CallQueueLimits(),
+        bodyLimit: Int = 1 << 20,
+        expectsWorkersUntil workersExpectedUntil: ContinuousClock.Instant = .now
+    ) {
+        self.workersExpectedUntil = workersExpectedUntil
         state = Mutex(State(queue: CallQueue(limits)))
         self.bodyLimit = bodyLimit
     }
@@ -43,8 +51,20 @@ package final class CallBroker: Sendable {
     package func answer(_ request: CallRequest) async throws(CallError) -> [UInt8] {
         // A later version's node would take the application's reply for this node's.
         guard !PeerMethod.isReserved(request.method) else { throw .unknownMethod }
+        let start: ContinuousClock.Instant = .now
+        try await awaitWorker(for: request)
         let body = try await request.body.collect(upTo: bodyLimit)
-        return try await answer(request.method, of: request.caller, body, within: request.timeout)
+        let timeout: Duration? = request.timeout.map { $0 - (.now - start) }
+        return try await answer(request.method, of: request.caller, body, within: timeout)
+    }
+
+    /// Gives the workers of the former process time to ask again; throws if the call cannot wait.
+    private func awaitWorker(for request: CallRequest) async throws(CallError) {
+        guard .now < workersExpectedUntil else { return }
+        // The refusal must reach the caller in time, or it cannot know that nothing was done.
+        let limit: Duration = request.timeout.map { $0 * 0.75 } ?? Startup.limit
+        await min(workersExpectedUntil, .now + limit).wait { isServed(request.method) }
+        guard isServed(request.method) || .now >= workersExpectedUntil else { throw .busy }
     }
 
     /// Waits until an application has answered a call; cancel the task when its time is over.

@@ -26,8 +26,15 @@ final class DNSListener: ReadinessHandler {
         self.socket = socket
         self.loop = loop
         self.responder = responder
-        try loop.register(packets.socket.number, for: .read, handler: packets)
-        try loop.register(self.socket.number, for: .read, handler: self)
+        try loop.register(packets.socket.number, for: [], handler: packets)
+        try loop.register(self.socket.number, for: [], handler: self)
+    }
+
+    /// Begins to read the queries, which wait in the sockets until then.
+    func begin() {
+        for number in [packets.socket.number, socket.number] {
+            try? loop.modify(number, for: .read)
+        }
     }
 
     func ready(_ readiness: Readiness) {

@@ -11,8 +11,11 @@ import Synchronization
 /// Answers DNS queries about members and services, on a thread of its own (`--dns`).
 ///
 /// It listens before the node starts, so that a port in use ends the program before the cluster has
-/// heard of it. Until it has a complete roster, it answers SERVFAIL.
+/// heard of it. The first queries wait for a complete roster; later ones get SERVFAIL without it.
 package final class DNSServer: Sendable {
+    /// Shorter than the 5 s after which a resolver asks its next server.
+    private static let startupLimit: Duration = .seconds(2)
+
     /// Where UDP and TCP listen, with the real port.
     package let address: SocketAddress
     private let thread: LoopRemote
@@ -45,7 +48,13 @@ package final class DNSServer: Sendable {
         return DNSServer(try bound.get(), thread, responder)
     }
 
-    package func serve(_ roster: Roster) { responder.serve(roster, at: address) }
+    package func serve(_ roster: Roster) {
+        responder.serve(roster, at: address)
+        Task { [thread] in
+            await (ContinuousClock.now + Self.startupLimit).wait { !roster.isStarting }
+            thread.post { ($0.resident as? DNSListener)?.begin() }
+        }
+    }
 
     package func stop() { thread.post { $0.stop() } }
 
@@ -68,7 +77,8 @@ final class DNSResponder: Sendable {
     private struct Source: Sendable {
         let roster: Roster
         let address: SocketAddress
-        var latest: (version: UInt64, directory: ZoneDirectory)?
+        var latest:
+            (version: UInt64, validUntil: ContinuousClock.Instant?, directory: ZoneDirectory)?
     }
 
     static let metrics: [Metric<Counts>] = [
@@ -126,7 +136,9 @@ final class DNSResponder: Sendable {
         source.withLock { source in
             guard let roster = source?.roster, let address = source?.address, roster.isComplete
             else { return nil }
-            if let latest = source?.latest, latest.version == roster.version {
+            if let latest = source?.latest, latest.version == roster.version,
+                latest.validUntil.map({ .now < $0 }) != false
+            {
                 return latest.directory
             }
             // The members are read first, so the catalog is at least as new as their version.
@@ -134,7 +146,10 @@ final class DNSResponder: Sendable {
                 return nil
             }
             let directory = ZoneDirectory(members, catalog, servedAt: address)
-            source?.latest = (members.version, directory)
+            // The wait for a member that restarts ends without a new version.
+            let validUntil: ContinuousClock.Instant? =
+                members.members.contains(where: \.isBetweenRuns) ? .now + .seconds(1) : nil
+            source?.latest = (members.version, validUntil, directory)
             return directory
         }
     }
@@ -153,7 +168,7 @@ extension ZoneDirectory {
             server: server?.hostBytes ?? [127, 0, 0, 1],
             services: ListingCache(catalog).find
         )
-        for member in snapshot.members where member.isPresent {
+        for member in snapshot.members where member.isPresent || member.isBetweenRuns {
             guard let address = SocketAddress(literal: member.host, port: 0)?.hostBytes else {
                 continue
             }
@@ -175,10 +190,12 @@ private final class ListingCache: Sendable {
         guard let service = catalog[name] else {
             return catalog.mayHide(name) ? ZoneDirectory.Listing([], isComplete: false) : nil
         }
-        // Suspects are the last resort, as for the proxy.
+        // Suspects are the last resort, as for the proxy, and so are members that restart.
         let usable: [ServiceInstance] =
             service.healthy.isEmpty
-            ? service.instances.filter { $0.health == .suspect && $0.offer.state == .healthy }
+            ? service.instances.filter {
+                ($0.health == .suspect || $0.member.isBetweenRuns) && $0.offer.state == .healthy
+            }
             : service.healthy
         // A tag's entry says whether any instance is healthy, but has the address of only one.
         let isComplete: Bool = !catalog.mayHide(name) && !usable.contains(where: \.isSummary)
@@ -187,6 +204,11 @@ private final class ListingCache: Sendable {
         listings.withLock { $0[name] = listing }
         return listing
     }
+}
+
+extension Member {
+    /// Whether the member has stopped, and is still awaited; resolvers would keep a missing name.
+    fileprivate var isBetweenRuns: Bool { hasStopped && isAddressable }
 }
 
 extension ZoneDirectory.Instance {

@@ -42,6 +42,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
 
     private var loop: EventLoop { connections.loop }
     private var traffic: ServiceTraffic { forwarder.traffic }
+    private var roster: Roster { forwarder.access.roster }
 
     init(
         from client: SocketAddress,
@@ -75,7 +76,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
 
     private func search() {
         guard !forwarder.access.node.readiness.isLeaving else { return refuse(.leaving) }
-        let catalog: ServiceCatalog = forwarder.access.roster.servicesSoFar
+        let catalog: ServiceCatalog = roster.servicesSoFar
         do throws(Problem) {
             let service: Service = try catalog.service(forward.service)
             let all: Candidates = service[isTCP: true]
@@ -87,11 +88,19 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
             let hasTCP: Bool = service.instances.contains { $0.offer.scheme == .tcp }
             throw hasTCP ? .noHealthyInstance(service) : .notForwarded(service.name)
         } catch {
-            guard loop.now < record.start + Self.searchTime, expectsInstance(in: catalog) else {
-                return refuse(error)
-            }
-            timer = loop.schedule(at: loop.now + Self.searchInterval) { [self] in search() }
+            let waited: Duration = loop.now - record.start
+            guard
+                waited < Self.searchTime && expectsInstance(in: catalog)
+                    || waited < Roster.restartLimit
+                        && (roster.expectsInstance(of: forward.service)
+                            || roster.version != catalog.version)
+            else { return refuse(error) }
+            searchLater()
         }
+    }
+
+    private func searchLater() {
+        timer = loop.schedule(at: loop.now + Self.searchInterval) { [self] in search() }
     }
 
     /// A node that has just started without a join list does not know that others will join it.
@@ -106,7 +115,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         record.attempts += 1
         record.instance = attempt.instance
         let listener: CallListener = handle.listener(attempt: attempt.number)
-        let isLocal: Bool = forwarder.access.roster.isLocal(attempt.member)
+        let isLocal: Bool = roster.isLocal(attempt.member)
         current = (
             attempt, isLocal ? connectHere(attempt, listener) : callMember(attempt, listener)
         )
@@ -178,6 +187,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         guard heldEvents == nil else { return heldEvents?.append(event) ?? () }
         guard member == nil else { return pump?.receive(event) ?? () }
         let problem: Problem
+        var isAbsence: Bool = false
         switch event {
         case .reply(.ok, let body, let isStreamed):
             guard case .refused(let refusal) = ConnectReply(body, isStreamed: isStreamed) else {
@@ -185,11 +195,20 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
             }
             problem = .proxy(refusal, attempt.member, isIdempotent: true)
         case .reply(.unknownMethod, _, _): problem = .cannotForward(attempt.member)
-        case .reply(let status, _, _): problem = .proxy(status, attempt.member, isIdempotent: true)
-        case .ended(let failure): problem = .proxy(failure, attempt.member, isIdempotent: true)
+        case .reply(let status, _, _):
+            problem = .proxy(status, attempt.member, isIdempotent: true)
+            isAbsence = status == .busy
+        case .ended(let failure):
+            problem = .proxy(failure, attempt.member, isIdempotent: true)
+            isAbsence = failure != .overloaded
         case .body, .taken, .stopped: return
         }
-        if !move(after: problem) { refuse(problem) }
+        guard !move(after: problem) else { return }
+        guard isAbsence, loop.now - record.start < Roster.restartLimit,
+            roster.isRestarting(attempt.member)
+        else { return refuse(problem) }
+        endAttempt(hasFailed: false)
+        searchLater()
     }
 
     private func connected(_ attempt: ServiceRoute.Attempt, _ call: CallHandle) {

@@ -11,6 +11,23 @@ import Synchronization
 struct InstanceLog {
     let logger: Logger
 
+    func logDenial(of member: String, at service: ServiceName) {
+        logger.warning(
+            "a member is not allowed to reach a service",
+            metadata: ["member": "\(member)", "service": "\(service)"]
+        )
+    }
+
+    func logMismatch(unusedRules: [String], openServices: [String]) {
+        logger.warning(
+            "a rule of --service-allow has no instance, and other services are open to all",
+            metadata: [
+                "rules": "\(unusedRules.joined(separator: ","))",
+                "open": "\(openServices.joined(separator: ","))",
+            ]
+        )
+    }
+
     func logChanges(from former: InstanceTable, to table: InstanceTable, at now: Instant) {
         for instance in table.all where instance.drain != .removed {
             logChange(from: former[instance.name], to: instance)

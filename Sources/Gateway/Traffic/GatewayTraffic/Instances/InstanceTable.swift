@@ -80,6 +80,17 @@ struct InstanceTable: Sendable {
         return choice.application(id, speaksHTTP: speaksHTTP)
     }
 
+    /// See `LocalServices.failingStandbys`.
+    var failingStandbys: [String: String] {
+        var reasons: [String: String] = [:]
+        for instance in all
+        where instance.drain == .asked(persists: true) && !instance.serving.definition.speaksHTTP {
+            guard case .failing = instance.serving.health.state else { continue }
+            reasons[instance.name.service.text] = instance.serving.health.state.reason
+        }
+        return reasons
+    }
+
     /// The ids of expired instances by service, and of failing ones in the last third of the ttl.
     ///
     /// The doctor reads this before it reads the instances. Without the overlap, an expiry between

@@ -31,6 +31,9 @@ package final class LocalServices: NodeFeature {
         var lastWaiter: UInt64 = 0
     }
 
+    /// How long a start waits for the first checks; a TCP check listens for 250 ms.
+    private static let firstCheckTime: Duration = .milliseconds(400)
+
     /// `nil` without a journal.
     let store: InstanceStore?
     private let state = Mutex(State())
@@ -72,15 +75,8 @@ package final class LocalServices: NodeFeature {
     /// The ids of instances that have expired without a successor, by service.
     var expired: [ServiceName: InstanceID] { table.unrenewed(at: MonotonicClock.now) }
     /// Why a `tcp://` instance with a persistent drain fails its check, by service.
-    package var failingStandbys: [String: String] {
-        var reasons: [String: String] = [:]
-        for instance in table.all
-        where instance.drain == .asked(persists: true) && !instance.serving.definition.speaksHTTP {
-            guard case .failing = instance.serving.health.state else { continue }
-            reasons[instance.name.service.text] = instance.serving.health.state.reason
-        }
-        return reasons
-    }
+    package var failingStandbys: [String: String] { table.failingStandbys }
+
     var table: InstanceTable { state.withLock { $0.table } }
     var settings: ServiceSettings? { state.withLock { $0.settings } }
 
@@ -261,6 +257,13 @@ package final class LocalServices: NodeFeature {
         state.withLock { $0.waiters[number] = nil }
     }
 
+    package func awaitFirstChecks() async {
+        await wait(atMost: Self.firstCheckTime) { table in
+            table.all.allSatisfy { $0.shown != .starting || $0.name == .upstream }
+        }
+        await tellMembers()
+    }
+
     /// Returns when gossip has passed the present states on, or after `ServiceAnnouncer.timeout`.
     func tellMembers() async {
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
@@ -350,10 +353,7 @@ package final class LocalServices: NodeFeature {
     {
         proxy?.counts.denied.increment()
         if denials.isDue("\(service) \(caller)") {
-            logger.warning(
-                "a member is not allowed to reach a service",
-                metadata: ["member": "\(caller)", "service": "\(service)"]
-            )
+            InstanceLog(logger: logger).logDenial(of: caller, at: service)
         }
         return ProxyRefusal(forbidding: .member, "It does not allow this member to reach \(object)")
     }
@@ -386,12 +386,6 @@ package final class LocalServices: NodeFeature {
         let (unused, open): ([String], [String]) = access.mismatch(in: state.table) ?? ([], [])
         let names = Set<String>(unused + open)
         guard !names.isSubset(of: exchange(&state.mismatched, with: names)) else { return }
-        logger.warning(
-            "a rule of --service-allow has no instance, and other services are open to all",
-            metadata: [
-                "rules": "\(unused.joined(separator: ","))",
-                "open": "\(open.joined(separator: ","))",
-            ]
-        )
+        InstanceLog(logger: logger).logMismatch(unusedRules: unused, openServices: open)
     }
 }

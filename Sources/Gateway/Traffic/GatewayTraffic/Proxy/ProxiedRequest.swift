@@ -14,15 +14,6 @@ import ServiceRouting
 /// The request is one loop around a fresh `Attempt`, until a response begins or `Failover` allows
 /// no other instance.
 final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher {
-    /// The request at one member.
-    private struct Attempt {
-        let member: String
-        let transport: any RequestTransport
-        let isLocal: Bool
-        /// Whether the application wants the rest of the body, which the client may still send.
-        var takesBody: Bool = true
-    }
-
     private enum Reply {
         /// Can go to any other.
         case awaited
@@ -42,7 +33,6 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     private var client: (any StreamedClient)?
     private var address: LoopAddress?
     private var permit: StreamLimit.Permit?
-    /// `nil` for a request to one member's upstream.
     private var failover: Failover?
     private var attempt: Attempt?
     private var body: RequestBody
@@ -73,18 +63,30 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         proxy.counts.requests.increment()
         let address: LoopAddress = client.loop.admit(self)
         self.address = address
+        do throws(Problem) { permit = try proxy.permit(for: accepted.destination) } catch {
+            return refuse(error)
+        }
+        failover = Failover(accepted, proxy.traffic)
+        search()
+    }
+
+    /// Begins the first attempt, or the first after a wait for a restart.
+    private func search() {
+        guard let address else { return }
         do throws(Problem) {
-            permit = try proxy.permit(for: accepted.destination)
-            switch accepted.destination {
-            case .member(let name): attempt(at: name)
-            case .service(let route) where proxy.isLastResort(for: route, accepted):
-                attempt(at: proxy.access.roster.localName)
-            case .service(let route):
-                failover = try Failover(accepted, on: route, of: proxy, watcher: address)
-                attempt(at: failover?.attempt?.member)
-            }
+            guard let member = try failover?.begin(watcher: address) else { return searchLater() }
+            attempt(at: member)
         } catch {
-            refuse(error)
+            refuse(failover?.doubt ?? error)
+        }
+    }
+
+    private func searchLater() { after(Failover.pause) { $0.search() } }
+
+    private func after(_ time: Duration, _ work: @escaping (ProxiedRequest) -> Void) {
+        guard let loop = client?.loop, let address else { return }
+        loop.schedule(at: loop.now + time) {
+            (address.objectOnThisThread as? ProxiedRequest).map(work)
         }
     }
 
@@ -104,32 +106,32 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         guard let loop = client?.loop else { return }
         record.attempts += 1
         record.instance = failover?.attempt?.instance ?? InstanceKey(member)
-        let transport: any RequestTransport = try proxy.transport(
-            of: accepted.head,
-            for: record.service ?? .upstream,
+        let next = try Attempt(
+            accepted.head,
             to: member,
             failover?.attempt,
+            by: proxy,
             on: loop,
-            listener: self
+            for: self
         )
-        let isLocal: Bool = type(of: transport) == ApplicationTransport.self
-        attempt = Attempt(member: member, transport: transport, isLocal: isLocal)
-        if record.attempts > 1, let kept = failover?.body {
-            if !kept.content.isEmpty { transport.write(kept.content) }
-            if let trailers = kept.trailers { transport.finish(trailers: trailers) }
-        }
+        attempt = next
+        if let kept = failover?.body { next.catchUp(with: kept) }
         // An application on this host has admitted the request by now.
-        if isLocal { body.proceed() }
+        if next.isLocal { body.proceed() }
         requestContent()
     }
 
-    /// Ends a failed attempt; returns the next member, or else answers with the error.
+    /// Ends a failed attempt; returns the next member, or else waits or answers with the error.
     private func conclude(_ failure: TransportFailure, at member: String) -> String? {
         attempt.take()?.transport.cancel()
         let problem = failure.problem(at: member, isIdempotent: accepted.head.method.isIdempotent)
         if let address, let next = failover?.move(after: failure.kind, problem, watcher: address) {
             record.noteRetry(after: problem, proxy.monitor)
             return next
+        }
+        if failover?.awaitsRestart(of: member, after: failure, problem) == true {
+            searchLater()
+            return nil
         }
         record.noteLastAttempt(problem, failure.kind)
         failover?.end(after: record.isClientsFault ? .final : failure.kind)
@@ -139,7 +141,9 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     }
 
     private func fail(_ failure: TransportFailure) {
-        guard let member = attempt?.member else { return }
+        guard let member = attempt?.member else {
+            return refuse(failover?.doubt ?? failover?.obstacle ?? .server(.shuttingDown))
+        }
         attempt(at: conclude(failure, at: member))
     }
 
@@ -172,7 +176,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
             record.bytesIn += bytes.count
             guard body.take(bytes.count) else { return refuse(.server(ServerProblem(body.excess))) }
             failover?.keep(bytes)
-            if attempt?.takesBody == true { attempt?.transport.write(bytes) }
+            attempt?.write(bytes)
             requestContent()
         case (.end(let trailers), _): endBody(with: trailers)
         case (.taken(let count), _): consume(download.taken(count))
@@ -207,7 +211,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         guard body.end() else { return }
         let trailers: HeaderFields = RequestFilter.trailers(sent, after: accepted.clientFields)
         failover?.keep(trailers: trailers)
-        if attempt?.takesBody == true { attempt?.transport.finish(trailers: trailers) }
+        attempt?.finish(trailers: trailers)
     }
 
     private func requestContent() {
@@ -271,13 +275,10 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
 
     /// Notes the head of the application's response, and returns that for the client.
     private func response(to head: ResponseFrame) -> Response {
-        let relay: String? = attempt.flatMap {
-            $0.isLocal ? nil : proxy.access.node.routes.relay(to: $0.member)
-        }
         let response: Response = accepted.frontend.response(
             head,
             from: failover?.home,
-            through: relay
+            through: attempt?.relay(of: proxy)
         )
         let isStream: Bool = head.isStream
         if isStream { permit?.becomeEndless() }
@@ -319,10 +320,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     // MARK: Slow downloads
 
     private func measureDownload() {
-        guard let loop = client?.loop, let address, proxy.disk.share > 0 else { return }
-        loop.schedule(at: loop.now + Download.paceTime) {
-            (address.objectOnThisThread as? ProxiedRequest)?.judgeDownload()
-        }
+        if proxy.disk.share > 0 { after(Download.paceTime) { $0.judgeDownload() } }
     }
 
     private func judgeDownload() {

@@ -78,7 +78,8 @@ package struct ProxyRoute: Sendable {
     ) throws(Problem) -> StreamedReply {
         try checkScope(request)
         let name = request.parameters["member"] ?? ""
-        guard try proxy.access.roster.member(named: name).isAddressable else {
+        let roster: Roster = proxy.access.roster
+        if !roster.isStarting, try !roster.member(named: name).isAddressable {
             throw .proxyNotAlive(name)
         }
         if let folder = Self.folder(wantedBy: request) { return .now(folder) }
@@ -113,9 +114,14 @@ package struct ProxyRoute: Sendable {
     }
 
     private func service(of request: Request) throws(Problem) -> RequestProxy.Destination {
-        let catalog: ServiceCatalog = proxy.access.roster.servicesSoFar
-        let name: ServiceName = try catalog.service(named: request.parameters["name"] ?? "").name
-        return .service(proxy.traffic.route(to: name))
+        let roster: Roster = proxy.access.roster
+        let text: String = request.parameters["name"] ?? ""
+        if let name = ServiceName(text),
+            roster.servicesSoFar[name]?.healthy.isEmpty == false || roster.expectsInstance(of: name)
+        {
+            return .service(proxy.traffic.route(to: name))
+        }
+        return .service(proxy.traffic.route(to: try roster.servicesSoFar.service(named: text).name))
     }
 
     private func frontend(_ request: Request, below segments: Int) -> ProxyFrontend {

@@ -180,49 +180,6 @@ package final class RequestProxy: Sendable {
         }
     }
 
-    /// Whether only an instance of this stopping node is left for an upload that it has collected.
-    func isLastResort(for route: ServiceRoute, _ accepted: Accepted) -> Bool {
-        guard accepted.heldBytes > 0, services.isWithdrawn,
-            let service = access.roster.servicesSoFar[route.name]
-        else { return false }
-        return service.candidates.isEmpty
-            && service.instances.contains { access.roster.isLocal($0.member.name) }
-    }
-
-    /// Begins one attempt: within this loop for an instance on this host, or else over a lane.
-    func transport(
-        of head: RequestFrame,
-        for service: ServiceName,
-        to member: String,
-        _ attempt: ServiceRoute.Attempt?,
-        on loop: EventLoop,
-        listener: any TransportListener
-    ) throws(TransportFailure) -> any RequestTransport {
-        guard access.roster.isLocal(member), services.proxy != nil else {
-            return try LaneTransport(
-                head,
-                to: member,
-                attempt,
-                by: access.node,
-                on: loop,
-                for: listener
-            )
-        }
-        let target = ServiceCall.Target(service: service, id: attempt?.instance.id)
-        do throws(ProxyRefusal) {
-            return try ApplicationTransport(
-                head,
-                from: member,
-                to: target,
-                among: services,
-                on: loop,
-                for: listener
-            )
-        } catch {
-            throw .refused(error)
-        }
-    }
-
     /// Counts a request that reaches no application, and responds to it.
     func refuse(_ record: RequestRecord, _ problem: Problem, with response: Response)
         -> StreamedReply

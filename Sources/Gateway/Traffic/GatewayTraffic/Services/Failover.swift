@@ -1,21 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayCluster
 import GatewayRequests
 import HTTP1
+import Memberlist
 import Reactor
 import ServiceRouting
 import Synchronization
 
-/// The way of one request through the instances of a service; `ProxiedRequest` keeps it.
+/// The way of one request to a member, or through the instances of a service, until one responds.
+///
+/// The body is kept meanwhile. So the request can move to another instance, or wait for a member
+/// that restarts if there is no other.
 struct Failover: ~Copyable {
     /// The header with which a client keeps its requests at one instance.
     static let keyField: String = "Pingd-Key"
+    /// The time between two tries of a request that waits for a restart.
+    static let pause: Duration = .milliseconds(25)
 
     private let traffic: ServiceTraffic
+    private let destination: RequestProxy.Destination
     private let key: Affinity?
     private var history: AttemptHistory
-    /// `nil` once the request has ended.
+    private var waitingSince: Instant?
+    /// `nil` for a member's upstream, between two attempts, and once the request has ended.
     private(set) var attempt: ServiceRoute.Attempt?
     /// The body so far; `nil` if it is no longer buffered.
     private(set) var body: KeptBody?
@@ -23,33 +32,80 @@ struct Failover: ~Copyable {
     ///
     /// The client gets it in place of a later error, which could say that nothing was done.
     private(set) var doubt: Problem?
+    /// Why the request has last had to wait.
+    private(set) var obstacle: Problem?
 
-    /// Chooses the first instance; `watcher` is the address of an `AttemptWatcher`.
-    init(
-        _ accepted: RequestProxy.Accepted,
-        on route: ServiceRoute,
-        of proxy: RequestProxy,
-        watcher: LoopAddress
-    ) throws(Problem) {
-        let key: Affinity? = accepted.key
-        let resolved: ServiceRoute.Resolved =
-            try route.resolve(
-                in: proxy.access.roster,
-                needsAllMembers: key?.needsAllMembers == true
-            )
-        let all: Candidates = resolved.service.candidates
-        guard let first = proxy.traffic.begin(on: route, among: all, key: key, watcher: watcher)
-        else { throw .noHealthyInstance(resolved.service) }
-        attempt = first
+    private var roster: Roster { traffic.access.roster }
+
+    init(_ accepted: RequestProxy.Accepted, _ traffic: ServiceTraffic) {
+        self.traffic = traffic
+        destination = accepted.destination
+        key = accepted.key
         body = KeptBody(held: accepted.heldBytes)
-        traffic = proxy.traffic
-        self.key = key
         let method: AttemptHistory.Method =
             switch accepted.head.method {
             case .put, .delete: .idempotent
             default: accepted.head.method.isIdempotent ? .safe : .other
             }
         history = AttemptHistory(method, target: accepted.head.target)
+    }
+
+    /// Returns the member for an attempt; `nil` if the request should wait, and then begin again.
+    ///
+    /// `watcher` is the address of an `AttemptWatcher`.
+    mutating func begin(watcher: LoopAddress) throws(Problem) -> String? {
+        if body == nil, let obstacle { throw obstacle }
+        do { return try choose(watcher) } catch {
+            let isExpected: Bool =
+                if case .service(let route) = destination {
+                    roster.expectsInstance(of: route.name)
+                } else {
+                    roster.isStarting
+                }
+            // The restart may have ended between the two looks at the roster.
+            return isExpected && beginWait(for: error) ? nil : try choose(watcher)
+        }
+    }
+
+    private mutating func choose(_ watcher: LoopAddress) throws(Problem) -> String {
+        switch destination {
+        case .member(let name):
+            guard try roster.member(named: name).isAddressable else { throw .proxyNotAlive(name) }
+            return name
+        case .service(let route):
+            let service: Service =
+                try route.resolve(in: roster, needsAllMembers: key?.needsAllMembers == true).service
+            attempt = traffic.begin(
+                on: route,
+                among: service.candidates,
+                key: key,
+                watcher: watcher
+            )
+            guard let attempt else { throw .noHealthyInstance(service) }
+            return attempt.member
+        }
+    }
+
+    /// Ends a failed attempt if its member restarts; returns whether the request should wait.
+    mutating func awaitsRestart(
+        of member: String,
+        after failure: TransportFailure,
+        _ problem: Problem
+    )
+        -> Bool
+    {
+        guard failure.isAbsence, body != nil, roster.isRestarting(member), beginWait(for: problem)
+        else { return false }
+        end()
+        return true
+    }
+
+    /// Returns false if the request has waited for long enough.
+    private mutating func beginWait(for problem: Problem) -> Bool {
+        let now: Instant = MonotonicClock.now
+        let start: Instant = waitingSince ?? now
+        (waitingSince, obstacle) = (start, problem)
+        return now - start < Roster.restartLimit
     }
 
     /// The instance that the client should come back to; `nil` if its own is only passed over now.

@@ -26,7 +26,7 @@ package final class ServiceTraffic: Sendable {
         var whenHanging: (@Sendable () -> Void)?
     }
 
-    private let access: NodeAccess
+    let access: NodeAccess
     private let counts: ProxyCounts
     private let streams: StreamLimit
     private let routes = ObjectRegistry<ServiceName, ServiceRoute> { $0.isIdle }

@@ -145,6 +145,16 @@ enum TransportFailure: Error {
         }
     }
 
+    /// Whether the member's node has not taken the request, as one does that restarts.
+    var isAbsence: Bool {
+        switch self {
+        case .rejected(.busy), .ended(.unknownMember), .ended(.memberNotAlive),
+            .ended(.unreachable):
+            true
+        default: false
+        }
+    }
+
     /// Whether any client can cause it; a member that is not allowed fails all its clients.
     var isClientsFault: Bool {
         guard case .refused(let refusal) = self else { return false }
