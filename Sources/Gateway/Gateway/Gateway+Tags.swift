@@ -6,7 +6,6 @@ package import GatewayCluster
 import GatewayRequests
 package import GatewayTraffic
 import Memberlist
-import Messaging
 
 /// The tags of the configuration, which a reload may change.
 extension Gateway {
@@ -29,11 +28,6 @@ extension Gateway {
         } catch {
             return error.body.detail
         }
-    }
-
-    /// Tells the members that the node stops, and is still wanted for its sites and services.
-    package func announceStop() async {
-        await core.node?.metadata.announce(.stop, within: ServiceAnnouncer.timeout)
     }
 
     /// Replaces the node's tags by these, a JSON object or nothing, and tells the cluster.
@@ -84,13 +78,4 @@ extension Gateway {
 
     /// `nil` for an observer.
     package var forwarder: Forwarder? { core.node?.forwarder }
-
-    /// The requests that the node proxies to its applications.
-    package var openRequests: Int { core.node?.localServices.open ?? 0 }
-
-    /// Takes the node's instances out, and closes the listeners of its forwards.
-    package func drainServices() async {
-        forwarder?.stopListening()
-        await core.node?.localServices.drainAll()
-    }
 }

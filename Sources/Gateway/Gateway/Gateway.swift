@@ -202,52 +202,14 @@ package final class Gateway: Sendable {
         return (address, services.map(\.name.text))
     }
 
-    /// How long `dismissVisitors` takes at most.
+    /// How long a stop serves visitors while a balancer notices it.
     package var visitorDelay: Duration { core.node?.sites.delay ?? .zero }
 
-    /// Fails the readiness path, serves on for `visitorDelay`, and closes the public listeners.
-    ///
-    /// Their open requests have `grace` from then on.
-    package func dismissVisitors(grace: Duration) async {
-        let servers: [Server] = listeners.filter { $0.role == .visitors }.map(\.server)
-        for server in servers { server.closeAfterResponses() }
-        await core.node?.sites.withdraw()
-        for server in servers { server.beginShutdown(grace: grace) }
-        for server in servers { await server.turned() }
+    /// Finishes the node's work and closes the listeners, so that the node can leave its cluster.
+    package func stop(_ settings: StopSettings) async {
+        guard let node = core.node else { return }
+        await NodeStop(settings: settings, listeners: listeners, core: core, node: node).run()
     }
-
-    /// Waits for visitors' last requests and their bodies, which need the node to be a member.
-    package func finishUploads(until end: ContinuousClock.Instant) async {
-        await withDiscardingTaskGroup { group in
-            for server in listeners.filter({ $0.role == .visitors }).map(\.server) {
-                group.addTask { await server.finishArrivals(until: end) }
-            }
-        }
-        guard let node = core.node, node.requests.isCollectingUploads else { return }
-        // Other gateways must not send requests here for as long as one visitor takes.
-        await node.localServices.drainAll(onlyAnnounces: true)
-        await end.wait { !node.requests.isCollectingUploads }
-    }
-
-    /// Waits for the open requests to applications, which may need this node to finish.
-    package func finishRequests(until end: ContinuousClock.Instant) async {
-        await core.node?.streams.finishRequests(until: end)
-    }
-
-    /// Fails `/readyz`, and has clients open a new connection for each further request.
-    package func announceEnd() { core.server.announceEnd() }
-
-    /// Refuses further user events, and gives the accepted ones a moment to reach the members.
-    package func finishEvents() async { await core.node?.eventsAndQueries.finish() }
-
-    /// Sends workers away, and lets other holders take over this node's queues.
-    package func stopJobs() async { await core.node?.queues.beginStop() }
-
-    /// Ends all work on jobs; call it while the node is still a member.
-    package func retireJobs() async { await core.node?.queues.retire() }
-
-    /// Leaves new connections to the next process, if it gets the same socket.
-    package func handOver() async { for server in servers { await server.handOver() } }
 
     /// Stops accepting, lets open requests end within `grace`, and closes every connection.
     ///

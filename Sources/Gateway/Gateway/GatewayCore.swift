@@ -155,7 +155,14 @@ package final class GatewayCore: ObserverDelegate {
     package func storedPosition(of peer: String) -> LanePosition? { parts.feed.accepted(of: peer) }
 
     package func method(named name: String) -> CallMethod? {
-        methods[name] ?? { [calls = parts.calls] in $0.reply(with: calls.answer) }
+        methods[name] ?? { [self] in $0.reply(with: askWorker) }
+    }
+
+    private func askWorker(_ request: CallRequest) async throws(CallError) -> [UInt8] {
+        guard let open = node?.access.openRequests else { throw .unknownMethod }
+        return try await open.counting(.change) { () async throws(CallError) in
+            try await parts.calls.answer(request)
+        }
     }
 
     package func receive(_ event: NodeEvent) {

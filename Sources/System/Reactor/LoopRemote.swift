@@ -110,3 +110,15 @@ package final class LoopRemote: Sendable {
         for handler in handlers { handler() }
     }
 }
+
+/// Resumes a task when its last reference is gone: after the jobs that hold it have run, or when a
+/// loop that has ended drops them.
+package final class ResumeOnRelease: Sendable {
+    private let continuation: CheckedContinuation<Void, Never>
+
+    package init(_ continuation: CheckedContinuation<Void, Never>) {
+        self.continuation = continuation
+    }
+
+    deinit { continuation.resume() }
+}

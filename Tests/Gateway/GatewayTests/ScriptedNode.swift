@@ -2,6 +2,7 @@
 
 import Dispatch
 import LinkDiagnosis
+import Messaging
 import Reactor
 import Serf
 import Synchronization
@@ -133,7 +134,7 @@ final class ScriptedNode: ClusterNode {
         return answer(addresses)
     }
 
-    func putOffCalls(_ isOn: Bool) async {}
+    func refuseCalls(_ ending: MemberEnding?) async {}
     func finishCalls(within limit: Duration) async {}
 
     func leave(timeout: Duration) async throws(LeaveError) {

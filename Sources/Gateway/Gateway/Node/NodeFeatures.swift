@@ -83,7 +83,7 @@ final class NodeFeatures: Sendable {
             announcer: announcer,
             proxy: proxy,
             store: parts.instances,
-            roster: access.roster,
+            access: access,
             awaitsRules: parts.hasServiceRules,
             logger: logger
         )
@@ -213,7 +213,7 @@ final class NodeFeatures: Sendable {
                 .leave,
                 within: ServiceAnnouncer.timeout
             )
-            await localServices.drainAll()
+            await localServices.drain(for: .leave)
             await announcement
             await eventsAndQueries.finish()
         }
@@ -278,8 +278,9 @@ final class NodeFeatures: Sendable {
         diagnosis.timer.checkSoon()
     }
 
-    /// Answers the requests that wait for a consumer's messages or for the delivery of a message.
+    /// Answers the requests that wait for jobs, for a consumer's messages or for a delivery.
     func endWaits() {
+        queues.endWaits()
         consumers?.endWaits()
         outbox?.endWaits()
     }

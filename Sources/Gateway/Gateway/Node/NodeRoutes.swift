@@ -191,7 +191,8 @@ struct LeaveRoute: Sendable {
             await finish()
             let end = ContinuousClock.now + timeout
             await queues.leave(within: timeout)
-            await queues.beginStop()
+            queues.endWaits()
+            await queues.stepDown()
             await access.node.finishCalls(within: max(.zero, end - .now))
             await queues.retire()
             let response = await leave(within: timeout)

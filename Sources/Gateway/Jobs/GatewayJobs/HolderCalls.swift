@@ -17,6 +17,8 @@ final class HolderCalls: Sendable {
         let start: Instant
         /// Whether another member may be asked if this one falls silent.
         let hasAlternative: Bool
+        /// Whether it is a lease that waits for jobs.
+        let waits: Bool
         let giveUp: @Sendable () -> Void
     }
 
@@ -90,10 +92,15 @@ final class HolderCalls: Sendable {
                 within: request.wait + QueueBudget.request
             ) { [self] giveUp in
                 let now = MonotonicClock.now
-                let call = Call(start: now, hasAlternative: hasAlternative, giveUp: giveUp)
+                let call = Call(
+                    start: now,
+                    hasAlternative: hasAlternative,
+                    waits: isLease && request.wait > .zero,
+                    giveUp: giveUp
+                )
                 set(call, number, to: member, isLease: isLease)
                 // The call was not listed yet when the others were ended.
-                if isLease && areLeasesEnded { giveUp() }
+                if call.waits && areLeasesEnded { giveUp() }
                 watch(after: now)
             }
             return QueueReply.read(reply) ?? .failed
@@ -181,6 +188,8 @@ final class HolderCalls: Sendable {
 
     func endLeases() {
         hasEnded.store(true, ordering: .releasing)
-        for call in pending.withLock({ $0.values.flatMap(\.leases.values) }) { call.giveUp() }
+        for call in pending.withLock({ $0.values.flatMap(\.leases.values) }) where call.waits {
+            call.giveUp()
+        }
     }
 }

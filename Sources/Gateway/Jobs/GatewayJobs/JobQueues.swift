@@ -204,12 +204,15 @@ package final class JobQueues: NodeFeature {
         await handOver(within: timeout)
     }
 
-    /// Ends the waits of workers, and lets other holders take over.
+    /// Lets other holders take over, while this node's clients are still served.
     ///
     /// The only holder goes on until `retire`, since requests that are finishing may add jobs.
-    package func beginStop() async {
+    package func stepDown() async { if otherHolders > 0 { await retire() } }
+
+    /// Ends the waits of workers; their further requests get only the jobs that are there.
+    package func endWaits() {
         client.calls.endLeases()
-        if otherHolders > 0 { await retire() } else { driver?.endWaits() }
+        driver?.endWaits()
     }
 
     /// Refuses clients, sends the last changes, and tells the cluster if jobs stay on the disk.

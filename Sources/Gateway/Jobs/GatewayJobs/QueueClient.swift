@@ -136,7 +136,7 @@ package final class QueueClient: Sendable {
     package struct Wanted: Sendable {
         let limit: Int
         let duration: Duration?
-        let wait: Duration
+        var wait: Duration
         let worker: String
 
         package init(limit: Int, duration: Duration?, wait: Duration, worker: String) {
@@ -153,7 +153,9 @@ package final class QueueClient: Sendable {
 
     /// Waits for jobs at whichever member serves the queue; returns none after the wait.
     package func lease(_ wanted: Wanted, from queue: String) async throws(Problem) -> Jobs {
-        guard !calls.areLeasesEnded else { throw .stopping() }
+        guard !access.node.readiness.isLeaving else { throw .stopping() }
+        var wanted: Wanted = wanted
+        if calls.areLeasesEnded { wanted.wait = .zero }
         if let source = stranded.source(of: queue) {
             if let jobs = await lease(wanted, from: queue, at: source) { return jobs }
             stranded.note(source: nil, of: queue)
@@ -192,7 +194,7 @@ package final class QueueClient: Sendable {
         var silentSince = ContinuousClock.now
         var place: PollingLines.Place?
         defer { pollers.leave(&place) }
-        while !calls.areLeasesEnded {
+        while wanted.wait == .zero || !calls.areLeasesEnded {
             let members = try view().members
             let silent: Set<String> = calls.silent
             let request = QueueRequest(wanted.action(waiting: .zero), in: queue)

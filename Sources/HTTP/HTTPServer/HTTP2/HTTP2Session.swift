@@ -373,9 +373,9 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         scheduleEndOfTurn()
     }
 
-    func cutOff() {
-        for exchange in streams.values.compactMap(\.exchange) { exchange.cutOff() }
-    }
+    func cutOff() { endExchanges() }
+
+    func endExchanges() { for stream in streams.values { stream.exchange?.cutOff() } }
 
     private func linger() throws(Errno) {
         if case .lingering = phase { return }

@@ -11,6 +11,7 @@ final class Listener: ReadinessHandler {
     private let loop: EventLoop
     private unowned let server: ServerLoop
     private var isPaused = false
+    private var isHeld: Bool = false
     private var isClosed = false
 
     /// Connections accepted in one turn.
@@ -28,7 +29,7 @@ final class Listener: ReadinessHandler {
     }
 
     func ready(_ readiness: Readiness) {
-        for _ in 0..<Self.batch {
+        for _ in 0..<Self.batch where !isHeld {
             do throws(Errno) {
                 guard let stream = try socket.accept() else { return }
                 server.accept(stream)
@@ -52,6 +53,12 @@ final class Listener: ReadinessHandler {
         }
     }
 
+    /// Leaves new connections in the socket, or accepts them again.
+    func hold(_ isHeld: Bool) {
+        self.isHeld = isHeld
+        if !isPaused { watch(isHeld ? [] : .read) }
+    }
+
     func close() {
         guard !isClosed else { return }
         isClosed = true
@@ -66,7 +73,7 @@ final class Listener: ReadinessHandler {
         loop.schedule(at: loop.now + Self.pause) { [weak self] in
             guard let self, !self.isClosed else { return }
             self.isPaused = false
-            self.watch(.read)
+            self.watch(self.isHeld ? [] : .read)
         }
     }
 

@@ -75,7 +75,7 @@ package final class Server: Sendable {
     package func turned() async {
         for loop in loops {
             await withCheckedContinuation { continuation in
-                let turn = LoopTurn(continuation)
+                let turn = ResumeOnRelease(continuation)
                 loop.remote.post { _ in withExtendedLifetime(turn) {} }
             }
         }
@@ -122,11 +122,19 @@ package final class Server: Sendable {
         }
     }
 
-    /// Leaves new connections to the next process if that gets the same socket, which a service
-    /// manager passes to both.
-    package func handOver() async {
-        for loop in loops { loop.post { $0.handOver() } }
+    /// Lets new connections wait in the socket, or accepts them again.
+    package func pauseAccepting(_ isPaused: Bool) async {
+        for loop in loops { loop.post { $0.listener?.hold(isPaused) } }
         await turned()
+    }
+
+    /// Has the handlers of streamed requests end them, if `mayEnd` holds on their loop.
+    package func endExchanges(if mayEnd: @escaping @Sendable () -> Bool) {
+        for loop in loops {
+            loop.post { server in
+                if mayEnd() { for connection in server.all { connection.endExchanges() } }
+            }
+        }
     }
 
     /// Stops accepting connections, completes parked requests, ends streams, closes each connection
@@ -142,12 +150,13 @@ package final class Server: Sendable {
         for loop in loops { loop.post { $0.finish(grace: grace) } }
     }
 
-    /// Returns when no further request can begin after `beginShutdown`, or at `end`.
-    package func finishArrivals(until end: ContinuousClock.Instant) async {
-        let margin: Duration = .milliseconds(100)
-        let time: Duration = ServerLoop.lastRequestTime + HTTP2Session.lastTime + margin
-        await min(end, .now + time).wait { loops.allSatisfy(\.hasEnded) }
-    }
+    /// How long after `closeAfterResponses` a request may come on an open connection.
+    package static let lastRequestTime: Duration = ServerLoop.lastRequestTime
+    /// The same after `beginShutdown`, for a connection that was accepted just before.
+    package static let lastArrivalTime: Duration = lastRequestTime + HTTP2Session.lastTime
+
+    /// Whether a shutdown has closed all connections.
+    package var hasEnded: Bool { loops.allSatisfy(\.hasEnded) }
 
     package var statistics: ServerStatistics {
         var statistics = context.counters.snapshot
@@ -186,16 +195,6 @@ package final class Server: Sendable {
         }
         if !isAsked { measure(sum, from: index + 1, completion) }
     }
-}
-
-/// Resumes a task when its last reference is gone: after its job has run, or when the loop that
-/// has ended drops the job.
-private final class LoopTurn: Sendable {
-    private let continuation: CheckedContinuation<Void, Never>
-
-    init(_ continuation: CheckedContinuation<Void, Never>) { self.continuation = continuation }
-
-    deinit { continuation.resume() }
 }
 
 /// The objects that all loops of one server share.

@@ -15,6 +15,7 @@ extension ServerLoop {
     func closeAfterResponses() {
         guard closesAfterResponsesSince == nil else { return }
         closesAfterResponsesSince = loop.now
+        lastSessionBeforeEnd = lastSession
         for connection in all { connection.closeAfterResponse() }
     }
 
@@ -22,9 +23,6 @@ extension ServerLoop {
     private var isPassed: Bool {
         if case .passed = context.settings.address { true } else { false }
     }
-
-    /// Leaves new connections on a passed socket to the next process.
-    func handOver() { if isPassed { stopAccepting() } }
 
     func stopAccepting() {
         listener?.close()
@@ -46,13 +44,17 @@ extension ServerLoop {
         // idle connection is not in use, unless it is new.
         let announced = closesAfterResponsesSince ?? loop.now
         let isQuiet = loop.now - announced >= Self.lastRequestTime
-        for connection in all {
-            connection.finish(mayBegin: hasGrace && (connection.isNew || !isQuiet))
+        let finish: (any ServedConnection) -> Void = { [lastSessionBeforeEnd] connection in
+            let isNew: Bool = connection.isNew && connection.socket.id.number > lastSessionBeforeEnd
+            connection.finish(mayBegin: hasGrace && (isNew || !isQuiet))
         }
+        all.forEach(finish)
         guard count > 0 || !headerReaders.isEmpty else { return end() }
         loop.schedule(at: loop.now + min(grace, Self.lastRequestTime)) { [weak self] in
             for reader in self?.headerReaders ?? [:] { reader.value.close() }
         }
+        // The last connections may bring polls and streams, which end at once too.
+        after(min(grace, Self.lastResponseTime), finish)
         after(min(grace, Self.lastRequestTime)) { $0.finish(mayBegin: false) }
         cutOff(after: grace)
     }
@@ -101,6 +103,8 @@ extension Session {
         if let pending, case .later(_, let onDeadline) = pending.kind {
             answer(pending, with: onDeadline())
         }
-        exchange?.cutOff()
+        endExchanges()
     }
+
+    func endExchanges() { exchange?.cutOff() }
 }

@@ -53,11 +53,13 @@ final class ServerLoop {
     var headerReaders: [Int32: ProxyHeaderReader] = [:]
     private var turnedAway = 0
     private var crowd = CrowdMemory()
-    private var lastSession: UInt64 = 0
+    private(set) var lastSession: UInt64 = 0
     private let clock = DateClock()
     private var quietUntil: Instant?
     /// Since when connections close after their next response; `nil` if they do not.
     var closesAfterResponsesSince: Instant?
+    /// The number of the newest connection at that time.
+    var lastSessionBeforeEnd: UInt64 = 0
     var isEnding = false
 
     /// Most bytes read from a socket in one turn.

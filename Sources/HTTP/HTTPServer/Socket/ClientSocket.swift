@@ -23,6 +23,8 @@ protocol ServedConnection: ReadinessHandler {
     func finish(mayBegin: Bool)
     /// Answers the open requests as if they had timed out, because the server ends.
     func cutOff()
+    /// The same, only for the requests whose handler gets the body while it arrives.
+    func endExchanges()
     func close(_ departure: ClientEnd)
 }
 

@@ -103,6 +103,8 @@ final class Handshake: ServedConnection, DeadlineHandler {
     func readmit() {}
     func closeAfterResponse() {}
     func finish(mayBegin: Bool) { if !mayBegin { close(.stopped) } }
+    func endExchanges() {}
+
     func cutOff() {}
 
     func close(_ departure: ClientEnd) {

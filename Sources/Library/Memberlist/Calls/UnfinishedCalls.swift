@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import Messaging
+package import Messaging
 import Reactor
 
 /// Why a node that ends takes no calls; the body of its reply `busy` tells the caller.
@@ -18,9 +18,9 @@ enum CallRefusal {
 
 /// Waits for calls before a leave; pingd does so when it ends.
 extension Node {
-    /// Has callers wait for this node's restart, or serves them again.
-    package func putOffCalls(_ isOn: Bool) async {
-        await changeCalls { $0.refusal = isOn ? .restarting : nil }
+    /// Refuses calls because the node ends in this way, or with `nil` takes them again.
+    package func refuseCalls(_ ending: MemberEnding?) async {
+        await changeCalls { $0.refusal = ending.map { $0 == .stop ? .restarting : .leaving } }
     }
 
     /// Returns when each traffic thread has made the change.

@@ -57,6 +57,8 @@ struct Configuration: Sendable {
     var serviceOptions = ServiceOptions()
     var forwards: [Forward] = []
     var isForwardInsecure: Bool = false
+    /// Whether SIGTERM retires the node, which is otherwise expected back.
+    var leavesOnStop: Bool = false
     private var givenShutdownTimeout: Duration?
     /// How long requests to applications may take that are open at SIGTERM.
     var shutdownTimeout: Duration {
@@ -64,7 +66,7 @@ struct Configuration: Sendable {
         set { givenShutdownTimeout = newValue }
     }
     var servesSites: Bool { !publicListeners.isEmpty || !services.registrable.isEmpty }
-    /// The same for calls and streams.
+    /// The same for other requests, and for exchanges on forwarded connections.
     var streamTimeout: Duration { givenShutdownTimeout ?? .seconds(5) }
 
     /// What visitors get; `preparePublic()` adds the listeners and the certificates.

@@ -78,6 +78,12 @@ enum ServiceSettingGroup: SettingGroup {
                     + "applications get 30s with --public-listen or --service-register. "
                     + "(default: 5s)"
             ),
+        Setting("leave-on-stop", \.leavesOnStop, .on).reloadable
+            .help(
+                "Leave the cluster for good at SIGTERM, as pingctl leave does, for hosts that an "
+                    + "autoscaler ends. Otherwise the members expect the node back, and keep its "
+                    + "durable messages."
+            ),
     ]
 
     /// Several instances of a service that have no id are named after their addresses.

@@ -44,8 +44,6 @@ extension Daemon {
         await attend(observer, gateway)
         for task in tasks { task.cancel() }
         supervisor.stopping("stopping")
-        gateway.announceEnd()
-        await gateway.handOver()
         await gateway.shutdown(grace: Self.observerGrace)
         logger.info("ended")
     }

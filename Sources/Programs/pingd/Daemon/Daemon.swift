@@ -10,6 +10,7 @@ import Glibc
 import Journal
 import Logging
 import Memberlist
+import Messaging
 import Reactor
 import TLS
 
@@ -17,8 +18,6 @@ import TLS
 struct Daemon: Sendable {
     /// The time limit for leaving the cluster.
     private static let leaveTimeout = Duration.seconds(5)
-    /// How long requests may take that came after `--shutdown-timeout`.
-    private static let lastRequestGrace = Duration.seconds(1)
 
     let configuration: Configuration
     let logger: Logger
@@ -291,35 +290,17 @@ struct Daemon: Sendable {
         }
     }
 
-    /// Dismisses the visitors, drains the services, finishes the calls, leaves, and closes the API.
-    ///
-    /// Members of the first release cut calls off when they hear that this node has left.
+    /// Finishes the node's work in the order of `NodeStop`, and leaves.
     private func stop(_ node: Node, _ gateway: Gateway, as settings: Configuration) async {
         let grace: Duration = settings.shutdownTimeout
-        supervisor.stopping("leaving the cluster")
-        supervisor.extendTimeout(by: gateway.visitorDelay + grace + Self.leaveTimeout * 3)
-        async let announcement: Void = gateway.announceStop()
-        await gateway.dismissVisitors(grace: grace)
-        let start: ContinuousClock.Instant = .now
-        gateway.announceEnd()
-        await gateway.finishUploads(until: start + grace)
-        await gateway.drainServices()
-        if settings.servesSites { await gateway.finishRequests(until: start + grace) }
-        let end: ContinuousClock.Instant = min(start + grace, .now + settings.streamTimeout)
-        await gateway.finishEvents()
-        await gateway.stopJobs()
-        await node.finishCalls(within: max(.zero, end - .now))
-        if .now >= end, case let open = gateway.openRequests, open > 0 {
-            logger.warning(
-                "requests are still open after --shutdown-timeout",
-                metadata: ["count": "\(open)"]
-            )
-        }
-        await gateway.retireJobs()
-        await gateway.handOver()
-        await announcement
+        let ending: MemberEnding =
+            settings.leavesOnStop || node.readiness.isLeaving ? .leave : .stop
+        supervisor.stopping(ending == .stop ? "stopping" : "leaving the cluster")
+        // Requests that come during the stop, and those of its last moment, get the grace too.
+        supervisor.extendTimeout(by: gateway.visitorDelay + grace * 4 + Self.leaveTimeout * 4)
+        await gateway.stop(StopSettings(ending, grace: grace, shortGrace: settings.streamTimeout))
         await leave(node, within: Self.leaveTimeout)
-        await gateway.shutdown(grace: max(Self.lastRequestGrace, end - .now))
+        await gateway.shutdown(grace: .zero)
         await node.shutdown()
         logger.info("ended")
     }

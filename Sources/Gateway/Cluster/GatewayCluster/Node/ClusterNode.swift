@@ -2,6 +2,7 @@
 
 package import LinkDiagnosis
 package import Memberlist
+package import Messaging
 package import Reactor
 package import Serf
 
@@ -35,7 +36,7 @@ package protocol ClusterNode: MemberSource {
     var loops: [LoopRemote] { get }
 
     func join(_ addresses: [String], timeout: Duration) async -> [JoinOutcome]?
-    func putOffCalls(_ isOn: Bool) async
+    func refuseCalls(_ ending: MemberEnding?) async
     func finishCalls(within limit: Duration) async
     func leave(timeout: Duration) async throws(LeaveError)
     func abandon(_ name: String)

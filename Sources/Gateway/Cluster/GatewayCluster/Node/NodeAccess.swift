@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayRequests
+import HTTPServer
 package import Memberlist
 import Messaging
 import Synchronization
@@ -11,6 +13,7 @@ package struct NodeAccess: Sendable {
 
     package let node: any ClusterNode
     package let roster: Roster
+    package let openRequests = OpenRequests()
     private let reports: SharedReports
 
     package init(_ node: any ClusterNode, roster: Roster) {
@@ -21,6 +24,12 @@ package struct NodeAccess: Sendable {
 
     /// Whether the node takes requests: it has found its cluster, and is not leaving.
     package var isReady: Bool { roster.isReady }
+
+    /// Refuses a message after a leave, when the members take no new lane from this node.
+    package func requireMembership() throws(Problem) {
+        guard node.readiness.isLeaving, roster.localMember?.state == .left else { return }
+        throw .server(.shuttingDown)
+    }
 
     /// Completes with the node's report, or with `nil` if it has stopped; must not block.
     package func report(_ completion: @escaping SharedReports.Completion) {

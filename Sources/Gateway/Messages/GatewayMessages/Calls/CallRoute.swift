@@ -69,7 +69,10 @@ package struct CallRoute: Sendable {
 
     private func reply(to outgoing: OutgoingCall) async throws(Problem) -> [UInt8] {
         do throws(CallError) {
-            return try await outgoing.reply(atMost: broker.bodyLimit, by: access.node.call)
+            // As a change, a call to a frozen member would keep visitors out of a stopping node.
+            return try await access.openRequests.counting(.transfer) { () async throws(CallError) in
+                try await outgoing.reply(atMost: broker.bodyLimit, by: access.node.call)
+            }
         } catch .unknownMember {
             // The node's table lacks the member; the roster knows whether it ever was one.
             _ = try access.roster.member(named: outgoing.member)

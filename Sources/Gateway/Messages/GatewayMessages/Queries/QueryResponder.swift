@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayCluster
+import GatewayRequests
 package import Memberlist
 package import Serf
 import Wire
@@ -16,12 +17,14 @@ package struct QueryResponder: Sendable {
     package func answer(_ body: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8]
     {
         guard let query = QueryMessage(body) else { throw .failed("the request is not a query") }
-        return try await broker.answer(
-            query.name,
-            of: request.caller,
-            query.payload,
-            within: request.timeout
-        )
+        return try await access.openRequests.counting(.change) { () async throws(CallError) in
+            try await broker.answer(
+                query.name,
+                of: request.caller,
+                query.payload,
+                within: request.timeout
+            )
+        }
     }
 
     /// Takes a query of a Serf cluster; call this on the gossip thread.

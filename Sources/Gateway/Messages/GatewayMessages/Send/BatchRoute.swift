@@ -36,6 +36,7 @@ package struct BatchRoute: Sendable {
                 try await DurableBatch(batch, by: access).store(in: outbox, key: key)
             }
         }
+        try access.requireMembership()
         let time = batch.timeout + Deadline.nodeTimeout
         return try keys.once(request, within: time) { () throws(Problem) in
             let claim = RequestClaim()

@@ -58,6 +58,7 @@ package struct SendRoute: Sendable {
         let message = try SendRequest(request)
         let outgoing = try message.messageRequest(by: access)
         if message.durable { return try store(message, outgoing, request) }
+        try access.requireMembership()
         // A client that says how far the message is followed also gets the receipts.
         let publishesReceipts = message.wait != nil
         let time = outgoing.timeout + Deadline.nodeTimeout
@@ -118,6 +119,7 @@ package struct BroadcastRoute: Sendable {
         let payload = try Self.payload(request)
         return try keys.once(request, within: Deadline.nodeTimeout) { () throws(Problem) in
             guard access.roster.isComplete else { throw .membersNotKnown }
+            try access.requireMembership()
             let claim = RequestClaim()
             let deadline = Deadline(Deadline.nodeTimeout) { Problem.late(claim).response }
             return .task(deadline) {

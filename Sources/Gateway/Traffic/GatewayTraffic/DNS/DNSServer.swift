@@ -56,6 +56,9 @@ package final class DNSServer: Sendable {
         }
     }
 
+    /// Answers from now on as if the node had not left, since resolvers would keep its absence.
+    package func freeze() { responder.freeze() }
+
     package func stop() { thread.post { $0.stop() } }
 
     package var readings: Readings { responder.readings }
@@ -77,6 +80,7 @@ final class DNSResponder: Sendable {
     private struct Source: Sendable {
         let roster: Roster
         let address: SocketAddress
+        var isFrozen: Bool = false
         var latest:
             (version: UInt64, validUntil: ContinuousClock.Instant?, directory: ZoneDirectory)?
     }
@@ -129,11 +133,17 @@ final class DNSResponder: Sendable {
         return response.bytes
     }
 
+    func freeze() {
+        _ = directory
+        source.withLock { $0?.isFrozen = true }
+    }
+
     func countDropped() { counts.withLock { $0.dropped += 1 } }
 
     /// The names of the present roster, collected once for each version; `nil` if it is incomplete.
     private var directory: ZoneDirectory? {
         source.withLock { source in
+            if source?.isFrozen == true { return source?.latest?.directory }
             guard let roster = source?.roster, let address = source?.address, roster.isComplete
             else { return nil }
             if let latest = source?.latest, latest.version == roster.version,

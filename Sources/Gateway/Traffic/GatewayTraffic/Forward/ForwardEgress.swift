@@ -52,7 +52,6 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
             guard permit != nil else {
                 throw ProxyRefusal(.overloaded, "It has too many connections.")
             }
-            permit?.becomeEndless()
             request.becomeStream()
             self.request = consume request
             forwarder.counts.forwardsServed.increment()
@@ -77,7 +76,12 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
             return close()
         }
         do throws(Errno) {
-            pump = try StreamPump(.connecting(to: addresses.removeFirst()), on: loop, for: self)
+            pump = try StreamPump(
+                .connecting(to: addresses.removeFirst()),
+                facesClient: false,
+                on: loop,
+                for: self
+            )
             timer = loop.schedule(at: loop.now + backend.settings.connectTime) { [self] in
                 connect(after: .connectTimeout)
             }

@@ -33,7 +33,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
     private let route: ServiceRoute
     private var address: LoopAddress?
     private var permit: StreamLimit.Permit?
-    private var pump: StreamPump?
+    private(set) var pump: StreamPump?
     /// The other end, if the instance is on this host.
     private weak var localEnd: ForwardEgress?
     private var timer: TimerID?
@@ -63,7 +63,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
     func start(_ socket: consuming StreamSocket) {
         connections.add(self, as: handle)
         forwarder.counts.forwards.increment()
-        pump = try? StreamPump(socket, on: loop, for: self)
+        pump = try? StreamPump(socket, facesClient: true, on: loop, for: self)
         address = loop.admit(self)
         permit = route.streams.admit()
         guard pump != nil, permit != nil else {
@@ -217,7 +217,6 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         if let other = localEnd?.pump { pump?.pair(with: other) }
         connections.watch(attempt.member)
         route.responded(attempt, to: history.target, status: 200)
-        permit?.becomeEndless()
         record.respond(attemptedAt: attempt.start, isStream: true, forwarder.monitor)
         var reader = PostgresCancelReader()
         pump?.observer = { [weak self] bytes in

@@ -23,10 +23,12 @@ package struct ForwardError: Error {
 
 /// The socket of a forward, which listens until it is released.
 final class ForwardSocket: Sendable {
+    static let backlog: Int = 4_096
+
     let listening: ListeningSocket
 
     init(_ address: SocketAddress) throws(Errno) {
-        listening = try ListeningSocket.bind(to: address, backlog: 4_096)
+        listening = try ListeningSocket.bind(to: address, backlog: Int32(Self.backlog))
     }
 }
 
@@ -57,9 +59,14 @@ final class ForwardListener: ReadinessHandler {
 
     func stop() { connections.loop.deregister(socket.listening.number) }
 
-    func ready(_ readiness: Readiness) {
+    func ready(_ readiness: Readiness) { accept(atMost: Self.batch) }
+
+    /// Accepts the connections that wait, which the socket's close would reset.
+    func acceptWaiting() { accept(atMost: ForwardSocket.backlog) }
+
+    private func accept(atMost count: Int) {
         do throws(Errno) {
-            for _ in 0..<Self.batch {
+            for _ in 0..<count {
                 guard let client = try socket.listening.accept() else { return }
                 ForwardIngress(from: client.peer, at: forward, forwarder, among: connections)
                     .start(client)

@@ -12,6 +12,7 @@ import Synchronization
 protocol ForwardEnd: ReadinessHandler {
     /// The member at the other end; `nil` until the application has accepted the connection.
     var member: String? { get }
+    var pump: StreamPump? { get }
 
     /// `attempt` tells the calls of one connection apart.
     func receive(_ event: CallEvent, attempt: UInt64)
@@ -79,6 +80,39 @@ final class ForwardedConnections: LoopGuest {
             if ends.isEmpty { (watched, missed) = ([], []) }
             if !watched.isEmpty { lookLater() }
         }
+    }
+
+    // MARK: The end of the node
+
+    /// Calls `finish` when the exchanges that are under way now have ended, or after `limit`.
+    func finishExchanges(within limit: Duration, then finish: @escaping () -> Void) {
+        var open: [UInt64: Int?] = ends.mapValues { $0.pump?.activity.exchanges }
+        poll(atMost: limit, then: finish) { [self] in
+            open = open.filter { number, exchange in
+                guard let activity = ends[number]?.pump?.activity else { return false }
+                return activity.exchanges == exchange && activity.isBusy(at: loop.now)
+            }
+            return open.isEmpty
+        }
+    }
+
+    /// Resets each connection as soon as waiting cannot help it, and then calls `finish`.
+    func endConnections(then finish: @escaping () -> Void) {
+        poll(atMost: ForwardActivity.lastExchangeTime, then: finish) { [self] in
+            for end in ends.values
+            where end.member != nil && end.pump?.activity.isWorthLastWait(at: loop.now) != true {
+                end.abort(CallFailure.stopped.code)
+            }
+            return ends.isEmpty
+        }
+    }
+
+    private func poll(
+        atMost limit: Duration,
+        then finish: @escaping () -> Void,
+        until isDone: @escaping () -> Bool
+    ) {
+        loop.wait(until: isDone, atMost: limit, longestPause: .milliseconds(10), then: finish)
     }
 
     func loopEnds() {

@@ -98,8 +98,27 @@ package final class Forwarder: NodeFeature {
         }
     }
 
-    /// Closes the listeners; open connections go on.
-    package func stopListening() { _ = listen(Plan()) }
+    /// Waits for the exchanges that are under way now, while new connections are served.
+    package func finishExchanges(within limit: Duration) async {
+        await awaitEachLoop { $0.finishExchanges(within: limit, then: $1) }
+    }
+
+    /// Closes the listeners, and resets each connection after its last exchange.
+    package func close() async {
+        onEachLoop { for listener in $0.listeners { listener.acceptWaiting() } }
+        _ = listen(Plan())
+        await awaitEachLoop { $0.endConnections(then: $1) }
+    }
+
+    /// Returns when each loop has called the function that `job` gets, or has ended.
+    private func awaitEachLoop(
+        _ job: @escaping @Sendable (ForwardedConnections, @escaping () -> Void) -> Void
+    ) async {
+        await withCheckedContinuation { continuation in
+            let waiter = ResumeOnRelease(continuation)
+            onEachLoop { job($0) { withExtendedLifetime(waiter) {} } }
+        }
+    }
 
     /// Returns the former plan.
     private func listen(_ next: Plan) -> Plan {

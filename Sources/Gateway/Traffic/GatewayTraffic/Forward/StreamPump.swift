@@ -30,7 +30,11 @@ final class StreamPump {
     var observer: (([UInt8]) -> Bool)?
     private(set) var bytesRead: Int = 0
     private(set) var bytesWritten: Int = 0
+    private(set) var activity: ForwardActivity
+
     private let socket: StreamSocket
+    /// Whether the socket leads to the client, and not to the application.
+    private let facesClient: Bool
     private let loop: EventLoop
     /// `nil` before `start`, and after the end.
     private var call: (handle: CallHandle, whenEnded: (End) -> Void)?
@@ -56,7 +60,12 @@ final class StreamPump {
     private var hasWrittenEnd: Bool = false
 
     /// `owner` gets the socket's events, and passes them to `ready`.
-    init(_ socket: consuming StreamSocket, on loop: EventLoop, for owner: any ReadinessHandler)
+    init(
+        _ socket: consuming StreamSocket,
+        facesClient: Bool,
+        on loop: EventLoop,
+        for owner: any ReadinessHandler
+    )
         throws(Errno)
     {
         socket.resetAtClose()
@@ -65,6 +74,8 @@ final class StreamPump {
         try loop.register(socket.number, for: [.read, .write, .onChange], handler: owner)
         self.socket = socket
         self.loop = loop
+        self.facesClient = facesClient
+        activity = ForwardActivity(at: loop.now)
     }
 
     /// Why the socket has not connected, once it is writable; `nil` if it has.
@@ -110,6 +121,7 @@ final class StreamPump {
         switch event {
         case .body(let piece, let isLast):
             if unwritten.isEmpty { loop.atEndOfTurn { self.write() } }
+            if !piece.isEmpty { activity.noteBytes(fromClient: !facesClient, at: loop.now) }
             hasLastPiece = isLast
             goaway.read(fromClient: piece)
             if let size = unwritten.last?.count, size + piece.count < Self.smallPiece {
@@ -148,6 +160,7 @@ final class StreamPump {
             isReadable = piece.count == LaneLimits.pieceBytes || isEndWaiting
             isBulk = piece.count >= Splicer.leastBytes
             bytesRead += piece.count
+            activity.noteBytes(fromClient: facesClient, at: loop.now)
             if observer?(piece) == false { observer = nil }
             let isSmall: Bool = piece.count < Self.smallPiece
             send(isSmall ? piece.withUnsafeBufferPointer(Array.init) : piece)
@@ -169,6 +182,8 @@ final class StreamPump {
         isBulk = move.count >= Splicer.leastBytes
         bytesRead += move.count
         peer.bytesWritten += move.passed
+        activity.noteBytes(fromClient: facesClient, at: loop.now)
+        peer.activity = activity
         send(move.rest)
         return true
     }

@@ -43,6 +43,10 @@ final class Application: Sendable {
         var streamsEnd: Instant?
 
         var open: Int { users.count }
+
+        mutating func endStreams() {
+            for user in exchange(&streams, with: [:]).values { user.tell(.streamsEnd) }
+        }
     }
 
     let backend: ProxyBackend
@@ -99,12 +103,11 @@ final class Application: Sendable {
 
     private func endStreams(at time: Instant) {
         backend.upstream?.thread.after(max(.zero, time - MonotonicClock.now)) { [weak self] in
-            self?.state.withLock { state in
-                guard state.streamsEnd == time else { return }
-                for user in exchange(&state.streams, with: [:]).values { user.tell(.streamsEnd) }
-            }
+            self?.state.withLock { if $0.streamsEnd == time { $0.endStreams() } }
         }
     }
+
+    func endStreams() { state.withLock { $0.endStreams() } }
 
     /// Cuts off the requests of members that have lost their right.
     func endRequests(unless isAllowed: (_ member: String) -> Bool) {

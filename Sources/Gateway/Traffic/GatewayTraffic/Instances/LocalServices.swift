@@ -7,6 +7,7 @@ import HTTP1
 package import HTTPServer
 package import Logging
 import Memberlist
+package import Messaging
 import Reactor
 import ServiceRouting
 import Synchronization
@@ -24,9 +25,8 @@ package final class LocalServices: NodeFeature {
         /// The services in the last warning about rules without an instance.
         var mismatched: Set<String> = []
         var announced: [ServiceOffer] = []
-        var isLeaving: Bool = false
-        /// Whether the instances are announced as draining, and still take requests.
-        var isWithdrawn: Bool = false
+        /// `nil` until the node begins to end.
+        var finalDrain: FinalDrain?
         var waiters: [UInt64: (condition: Condition, wake: AsyncStream<Void>.Continuation)] = [:]
         var lastWaiter: UInt64 = 0
     }
@@ -40,11 +40,13 @@ package final class LocalServices: NodeFeature {
     private let announcer: ServiceAnnouncer
     /// Gives its limits and counts to the instances; `nil` for a node that proxies no requests.
     let proxy: ProxyBackend?
+    let openRequests: OpenRequests
     private let roster: Roster
     private let logger: Logger
     private let alarm = Alarm()
     private let tagAlarm = Alarm()
     private let hasTagRules = Atomic<Bool>(false)
+    private let isEnding = Atomic<Bool>(false)
     private let denials = RepeatedWarning()
 
     /// With `awaitsRules`, nothing is proxied before the first settings.
@@ -52,7 +54,7 @@ package final class LocalServices: NodeFeature {
         announcer: ServiceAnnouncer,
         proxy: ProxyBackend?,
         store: InstanceStore?,
-        roster: Roster,
+        access: NodeAccess,
         awaitsRules: Bool,
         logger: Logger
     ) {
@@ -60,7 +62,8 @@ package final class LocalServices: NodeFeature {
         self.proxy = proxy
         self.store = store
         self.logger = logger
-        self.roster = roster
+        roster = access.roster
+        openRequests = access.openRequests
         if awaitsRules { state.withLock { $0.access = nil } }
         // Members may call the upstream before the settings come; those report a failure.
         var first = ServiceSettings()
@@ -162,7 +165,9 @@ package final class LocalServices: NodeFeature {
             return true
         }
         guard !isRenewal else { return false }
-        guard !state.withLock({ $0.isLeaving }) else { throw .server(.shuttingDown) }
+        guard state.withLock({ $0.finalDrain?.ending != .leave }) else {
+            throw .server(.shuttingDown)
+        }
         var isNew: Bool = false
         try change { table, factory throws(Problem) in
             isNew = table[name].map { $0.drain == .removed } ?? true
@@ -219,13 +224,9 @@ package final class LocalServices: NodeFeature {
     ) throws(Problem) {
         var table: InstanceTable = changed
         let now: Instant = MonotonicClock.now
-        for instance in table.all
-        where state.isLeaving && instance.drain == nil && instance.name != .upstream {
-            table[instance.name]?.drain = .asked(persists: false)
-        }
+        state.finalDrain?.apply(to: &table, roster)
         table.advance(to: now)
-        var offers: [ServiceOffer] = table.offers(gossipHost: settings.gossipHost)
-        for index in offers.indices where state.isWithdrawn { offers[index].state = .draining }
+        let offers: [ServiceOffer] = table.offers(gossipHost: settings.gossipHost)
         if offers != state.announced { try announcer.announce(offers) }
         if table.expired.stops != state.table.expired.stops {
             announcer.announce(stops: table.expired.stops)
@@ -277,17 +278,21 @@ package final class LocalServices: NodeFeature {
         }
     }
 
-    /// Takes all instances out before the node leaves, and waits until the members have heard it.
-    ///
-    /// With `onlyAnnounces`, they still take the uploads that this node has accepted.
-    package func drainAll(onlyAnnounces: Bool = false) async {
+    /// Begins the `FinalDrain`, and waits until the members have heard it.
+    package func drain(for ending: MemberEnding) async {
+        isEnding.store(true, ordering: .relaxed)
         let hasServices: Bool = state.withLock { state in
-            if onlyAnnounces { state.isWithdrawn = true } else { state.isLeaving = true }
+            if state.finalDrain?.ending != .leave { state.finalDrain = FinalDrain(ending) }
             return !state.announced.isEmpty
         }
         guard hasServices else { return }
         try? change { _, _ in }
         await tellMembers()
+    }
+
+    /// Ends the WebSockets, event streams and forwarded connections of all instances.
+    package func endStreams() {
+        for application in table.all.flatMap(\.applications) { application.endStreams() }
     }
 
     /// Ends the checks; the journal keeps what it has.
@@ -330,7 +335,6 @@ package final class LocalServices: NodeFeature {
         return request
     }
 
-    var isWithdrawn: Bool { state.withLock(\.isWithdrawn) }
     package var hasRules: Bool { state.withLock { $0.access?.rules.isEmpty == false } }
 
     /// Returns those of each service's callers that the rules would refuse.
@@ -360,6 +364,7 @@ package final class LocalServices: NodeFeature {
 
     /// Applies the rules that name tags to open requests, soon; a member may have lost its tag.
     package func membersChanged() {
+        if isEnding.load(ordering: .relaxed) { advance() }
         guard hasTagRules.load(ordering: .relaxed) else { return }
         tagAlarm.set(to: MonotonicClock.now + .milliseconds(250)) { [weak self] in
             guard let self else { return }

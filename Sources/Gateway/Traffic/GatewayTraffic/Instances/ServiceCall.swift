@@ -54,7 +54,14 @@ extension LocalServices: Applications {
             call.handle.perform(.stop(.cancelled))
             return { _ in }
         }
-        return ProxyEgress.serve(call, parts.frames, to: parts.target, among: self, proxy.counts)
+        return ProxyEgress.serve(
+            call,
+            parts.frames,
+            to: parts.target,
+            among: self,
+            proxy.counts,
+            openRequests
+        )
     }
 
     /// Serves the method `pingd.proxy`.
@@ -64,7 +71,8 @@ extension LocalServices: Applications {
             call.body,
             to: .upstream,
             among: self,
-            proxy?.counts ?? ProxyCounts()
+            proxy?.counts ?? ProxyCounts(),
+            openRequests
         )
     }
 

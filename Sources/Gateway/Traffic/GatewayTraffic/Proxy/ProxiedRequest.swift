@@ -19,6 +19,8 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         case awaited
         /// Can go to over.
         case begun
+        /// An event stream whose client connects again after an orderly end; can go to over.
+        case events
         /// The connection carries another protocol, which may be WebSocket; can go to over.
         case upgraded(WebSocketClose?)
         case over
@@ -33,6 +35,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     private var client: (any StreamedClient)?
     private var address: LoopAddress?
     private var permit: StreamLimit.Permit?
+    private var ticket: OpenRequests.Ticket?
     private var failover: Failover?
     private var attempt: Attempt?
     private var body: RequestBody
@@ -48,6 +51,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     ) {
         self.proxy = proxy
         self.record = record
+        ticket = proxy.access.openRequests.add(accepted.head)
         body = RequestBody(
             of: accepted.head,
             wanted: wanted,
@@ -61,8 +65,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     func begin(with client: any StreamedClient) {
         self.client = client
         proxy.counts.requests.increment()
-        let address: LoopAddress = client.loop.admit(self)
-        self.address = address
+        address = client.loop.admit(self)
         do throws(Problem) { permit = try proxy.permit(for: accepted.destination) } catch {
             return refuse(error)
         }
@@ -84,10 +87,8 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     private func searchLater() { after(Failover.pause) { $0.search() } }
 
     private func after(_ time: Duration, _ work: @escaping (ProxiedRequest) -> Void) {
-        guard let loop = client?.loop, let address else { return }
-        loop.schedule(at: loop.now + time) {
-            (address.objectOnThisThread as? ProxiedRequest).map(work)
-        }
+        guard let loop = client?.loop, let own = address else { return }
+        loop.schedule(at: loop.now + time) { (own.objectOnThisThread as? ProxiedRequest).map(work) }
     }
 
     /// Tries one instance after the other, until an attempt is under way or none is left.
@@ -181,6 +182,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         case (.end(let trailers), _): endBody(with: trailers)
         case (.taken(let count), _): consume(download.taken(count))
         case (.overdue, .upgraded(let closeFrame)): endUpgrade(with: closeFrame)
+        case (.overdue, .events): complete(with: HeaderFields())
         case (.overdue, _):
             record.isClientsFault = body.isAwaited
             fail(.overdue)
@@ -275,23 +277,24 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
 
     /// Notes the head of the application's response, and returns that for the client.
     private func response(to head: ResponseFrame) -> Response {
-        let response: Response = accepted.frontend.response(
-            head,
-            from: failover?.home,
-            through: attempt?.relay(of: proxy)
-        )
-        let isStream: Bool = head.isStream
-        if isStream { permit?.becomeEndless() }
+        let relay: String? = attempt?.relay(of: proxy)
+        let response = accepted.frontend.response(head, from: failover?.home, through: relay)
         record.status = Int(head.status.code)
-        record.respond(attemptedAt: failover?.attempt?.start, isStream: isStream, proxy.monitor)
+        record.respond(
+            attemptedAt: failover?.attempt?.start,
+            isStream: head.isStream,
+            proxy.monitor
+        )
         failover?.responded(head.status)
         return response
     }
 
     private func respond(_ head: ResponseFrame) {
         guard attempt != nil else { return }
+        let reader = StreamEnding.Client(of: accepted.head)
+        ticket.follow(head, to: reader)
         guard head.status == .switchingProtocols else {
-            reply = .begun
+            reply = head.isStream && reader == .eventSource ? .events : .begun
             if accepted.frontend.policy?.buffers == true, !head.isStream {
                 download = Download(watching: head)
             }
@@ -337,9 +340,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         case .room(let count): consume(count)
         case .full: break
         case .content(let content): write(content[...])
-        case .end(let trailers):
-            client?.perform(.end(trailers: trailers))
-            finish()
+        case .end(let trailers): complete(with: trailers)
         case .failed: refuse(.server(.overloaded))
         }
     }
@@ -350,6 +351,10 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         attempt = nil
         // The instance is free, while the client may need the spool for long.
         if download.spools(end: trailers) { return failover?.end() ?? () }
+        complete(with: trailers)
+    }
+
+    private func complete(with trailers: HeaderFields) {
         client?.perform(.end(trailers: trailers))
         finish()
     }
@@ -385,6 +390,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         failover?.end()
         failover = nil
         permit = nil
+        ticket = nil
         download = Download()
         proxy.monitor.note(record)
         // A `HeldUpload` and its request refer to each other.

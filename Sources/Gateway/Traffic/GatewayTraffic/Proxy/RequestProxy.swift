@@ -131,7 +131,12 @@ package final class RequestProxy: Sendable {
             )
             var listener: any StreamedListener =
                 if collects, let policy {
-                    HeldUpload(after: request.fields, policy, within: uploads) { [record] in
+                    HeldUpload(
+                        after: request.fields,
+                        policy,
+                        within: uploads,
+                        among: access.openRequests
+                    ) { [record] in
                         self.begin(accepted, record, after: $0)
                     }
                 } else {
@@ -143,9 +148,6 @@ package final class RequestProxy: Sendable {
             return refuse(record, error, with: frontend.response(for: error))
         }
     }
-
-    /// Whether a request waits here for its body.
-    package var isCollectingUploads: Bool { uploads.isCollecting }
 
     /// Whether the disk for slow visitors hangs.
     var isBufferHanging: Bool { disk.isHanging }

@@ -23,9 +23,6 @@ package final class StreamLimit: Sendable {
         let limit: Int
         let limitOfEach: Atomic<Int>
         let open = Atomic<Int>(0)
-        /// The requests that the node's end waits for; those that begin after it are not counted.
-        let awaited = Atomic<Int>(0)
-        let isEnding = Atomic<Bool>(false)
 
         init(each: Int, descriptors: Int) {
             budget = DescriptorBudget(of: max(64, descriptors))
@@ -56,12 +53,8 @@ package final class StreamLimit: Sendable {
                 uncount()
                 return nil
             }
-            let isAwaited: Bool = !totals.isEnding.load(ordering: .relaxed)
-            if isAwaited { totals.awaited.add(1, ordering: .relaxed) }
-            return Permit(share: self, isAwaited: isAwaited)
+            return Permit(share: self)
         }
-
-        fileprivate func stopAwaiting() { totals.awaited.subtract(1, ordering: .relaxed) }
 
         fileprivate func release() {
             if takesDescriptor { totals.budget.release() }
@@ -77,17 +70,8 @@ package final class StreamLimit: Sendable {
     /// Counts one stream for as long as it exists.
     struct Permit: ~Copyable {
         fileprivate let share: Share
-        fileprivate var isAwaited: Bool
 
-        deinit {
-            if isAwaited { share.stopAwaiting() }
-            share.release()
-        }
-
-        /// Notes that waiting will not bring an end, as with a WebSocket.
-        mutating func becomeEndless() {
-            if exchange(&isAwaited, with: false) { share.stopAwaiting() }
-        }
+        deinit { share.release() }
     }
 
     package static let standard: Int = 16_384
@@ -103,12 +87,6 @@ package final class StreamLimit: Sendable {
 
     /// Changes the limit of each service; open streams stay.
     package func set(_ each: Int) { totals.limitOfEach.store(each, ordering: .relaxed) }
-
-    /// Returns when the requests that are open now have ended or have become endless, or at `end`.
-    package func finishRequests(until end: ContinuousClock.Instant) async {
-        totals.isEnding.store(true, ordering: .relaxed)
-        await end.wait { totals.awaited.load(ordering: .relaxed) <= 0 }
-    }
 
     func share(of key: Key) -> Share { shares.object(for: key) { Share(key, among: totals) } }
 }

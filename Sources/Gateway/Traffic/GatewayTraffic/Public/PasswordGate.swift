@@ -135,8 +135,14 @@ final class PendingLogin: StreamedListener {
     private var next: (any StreamedListener)?
     /// The end of a request without a body, which comes unasked.
     private var end: StreamedEvent?
+    private var ticket: OpenRequests.Ticket?
 
-    init(check: @escaping Check, then proceed: @escaping (PasswordGate.Verdict) -> StreamedReply) {
+    init(
+        among requests: OpenRequests,
+        check: @escaping Check,
+        then proceed: @escaping (PasswordGate.Verdict) -> StreamedReply
+    ) {
+        ticket = requests.add(.transfer)
         self.check = check
         self.proceed = proceed
     }
@@ -166,7 +172,10 @@ final class PendingLogin: StreamedListener {
 
     private func conclude(_ verdict: PasswordGate.Verdict) {
         guard let client, let address = address.take() else { return }
-        defer { client.loop.dismiss(address) }
+        defer {
+            client.loop.dismiss(address)
+            ticket = nil
+        }
         switch proceed(verdict) {
         case .now(let response): client.perform(.respond(response))
         case .open: client.perform(.fail)

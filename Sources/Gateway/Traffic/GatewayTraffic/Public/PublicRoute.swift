@@ -246,6 +246,7 @@ package final class PublicRoute: Sendable {
             return proceed(verdict)
         }
         let login = PendingLogin(
+            among: proxy.access.openRequests,
             check: { [passwords] in
                 passwords.check(request.fields, of: visitor, in: file, later: $0)
             },

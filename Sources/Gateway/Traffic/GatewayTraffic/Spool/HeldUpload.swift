@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayRequests
 import HTTP1
 import HTTPServer
 import Reactor
@@ -19,14 +20,11 @@ final class HeldUpload: StreamedListener {
 
         fileprivate let disk: SpoolDisk
         fileprivate let free: Atomic<Int>
-        fileprivate let collecting = Atomic<Int>(0)
 
         init(memory: Int = 256 << 20, disk: SpoolDisk) {
             free = Atomic(memory)
             self.disk = disk
         }
-
-        var isCollecting: Bool { collecting.load(ordering: .relaxed) > 0 }
 
         /// Whether the request has a body that may fit, and that its application can wait for.
         func collects(_ request: RequestFrame) -> Bool {
@@ -68,6 +66,8 @@ final class HeldUpload: StreamedListener {
     private var charged: Int = 0
     private var whenOver: ((Outcome) -> (any StreamedListener)?)?
     private var next: (any StreamedListener)?
+    /// Has a stop wait for the upload, until `next` has a ticket of its own.
+    private var ticket: OpenRequests.Ticket?
     private var isComplete: Bool = false
     /// Whether the spool has content that `next` has not got.
     private var isSpooling: Bool = false
@@ -78,11 +78,13 @@ final class HeldUpload: StreamedListener {
         after head: HeaderFields,
         _ policy: SitePolicy = .standard,
         within budget: Budget,
+        among requests: OpenRequests,
         whenOver: @escaping (Outcome) -> (any StreamedListener)?
     ) {
         self.head = head
         self.policy = policy
         self.budget = budget
+        ticket = requests.add(.transfer)
         self.whenOver = whenOver
     }
 
@@ -102,7 +104,6 @@ final class HeldUpload: StreamedListener {
 
     func begin(with client: any StreamedClient) {
         self.client = client
-        budget.collecting.add(1, ordering: .relaxed)
         client.perform(.want(Self.step))
     }
 
@@ -151,7 +152,7 @@ final class HeldUpload: StreamedListener {
 
     private func giveUp(_ outcome: Outcome) {
         guard let whenOver = whenOver.take() else { return }
-        budget.collecting.subtract(1, ordering: .relaxed)
+        ticket = nil
         content = []
         spool = nil
         isSpooling = false
@@ -210,7 +211,7 @@ final class HeldUpload: StreamedListener {
         )
         next?.begin(with: UploadClient(client, of: self, spool))
         if !content.isEmpty { next?.receive(.content(content)) }
-        budget.collecting.subtract(1, ordering: .relaxed)
+        ticket = nil
     }
 }
 

@@ -206,7 +206,6 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
         guard proxied.isStream, length != BodyLength.none || status == .switchingProtocols else {
             return
         }
-        permit?.becomeEndless()
         ending = StreamEnding(status, fields, to: StreamEnding.Client(of: head))
         if status == .switchingProtocols, fields.upgradesToWebSocket {
             closeFrame = WebSocketClose()

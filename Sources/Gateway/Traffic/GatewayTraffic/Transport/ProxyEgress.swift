@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayRequests
 import HTTP1
 import Memberlist
 import Messaging
@@ -25,6 +26,9 @@ final class ProxyEgress: TransportListener {
     private let applications: any Applications
     private let counts: ProxyCounts
     private let loop: EventLoop
+    private let openRequests: OpenRequests
+    private var ticket: OpenRequests.Ticket?
+    private var client: StreamEnding.Client = .other
     private var address: LoopAddress?
     private var transport: ApplicationTransport?
     private var reader = ProxyFrameReader(.request)
@@ -41,8 +45,10 @@ final class ProxyEgress: TransportListener {
         to target: ServiceCall.Target,
         among applications: any Applications,
         _ counts: ProxyCounts,
+        _ openRequests: OpenRequests,
         on loop: EventLoop
     ) {
+        self.openRequests = openRequests
         self.call = call.handle
         caller = call.caller
         self.target = target
@@ -57,10 +63,11 @@ final class ProxyEgress: TransportListener {
         _ frames: [UInt8],
         to target: ServiceCall.Target,
         among applications: any Applications,
-        _ counts: ProxyCounts
+        _ counts: ProxyCounts,
+        _ open: OpenRequests
     ) -> CallListener {
         guard let loop = EventLoop.current else { preconditionFailure("a call outside a loop") }
-        let egress = ProxyEgress(call, to: target, among: applications, counts, on: loop)
+        let egress = ProxyEgress(call, to: target, among: applications, counts, open, on: loop)
         let address: LoopAddress = loop.admit(egress)
         egress.address = address
         egress.read(frames, isLast: !call.isStreamed)
@@ -111,6 +118,8 @@ final class ProxyEgress: TransportListener {
     }
 
     private func begin(_ head: RequestFrame) {
+        ticket = openRequests.add(head)
+        client = StreamEnding.Client(of: head)
         // Only a visitor's request has a host. A safe one may have gone on to another instance.
         if head.fields.contains(.host), !head.method.isIdempotent || head.length != .none {
             lingerTime = TransportLimits.lingerTime(of: head.method)
@@ -153,7 +162,9 @@ final class ProxyEgress: TransportListener {
         case .room:
             flow.sent(flow.unsent - (transport?.held ?? 0))
             giveCredit()
-        case .response(let head): begin(head)
+        case .response(let head):
+            ticket.follow(head, to: client)
+            begin(head)
         case .content(let content):
             unconsumed += content.count
             sender.add(Array(content))
@@ -221,6 +232,7 @@ final class ProxyEgress: TransportListener {
 
     private func close() {
         reply = .over
+        ticket = nil
         transport.take()?.cancel()
         address.take().map(loop.dismiss)
     }

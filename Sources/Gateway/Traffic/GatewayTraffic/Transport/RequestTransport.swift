@@ -65,6 +65,7 @@ extension EventLoop {
         until isDone: @escaping () -> Bool,
         atMost limit: Duration,
         pause: Duration = .milliseconds(5),
+        longestPause: Duration = .seconds(1),
         then finish: @escaping () -> Void
     ) {
         guard limit > .zero, !isDone() else { return finish() }
@@ -72,7 +73,8 @@ extension EventLoop {
             self?.wait(
                 until: isDone,
                 atMost: limit - pause,
-                pause: min(pause * 2, .seconds(1)),
+                pause: min(pause * 2, longestPause),
+                longestPause: longestPause,
                 then: finish
             )
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayRequests
 import HTTP1
 
 /// How a drain ends a response that has no end of its own.
@@ -32,5 +33,22 @@ enum StreamEnding: Equatable, Sendable {
         }
         guard client != .other else { return nil }
         self = client == .eventSource ? .orderly : .error
+    }
+}
+
+extension OpenRequests {
+    /// Counts a request to an application.
+    func add(_ head: RequestFrame) -> Ticket {
+        add(head.method == .get || head.method == .head ? .transfer : .change)
+    }
+}
+
+extension OpenRequests.Ticket? {
+    /// Notes a response whose content follows; a stop does not wait for one that has no end.
+    mutating func follow(_ response: ResponseFrame, to client: StreamEnding.Client) {
+        if response.isStream, StreamEnding(response.status, response.fields, to: client) != nil {
+            self = nil
+        }
+        self?.becomeTransfer()
     }
 }

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayCluster
+import GatewayJobs
+import GatewayMessages
+import GatewayRequests
+import GatewayTraffic
+import HTTPServer
+import Logging
+import Memberlist
+package import Messaging
+import Reactor
+
+/// How a node ends.
+package struct StopSettings: Sendable {
+    let ending: MemberEnding
+    /// How long requests to applications, and calls, may take.
+    let grace: Duration
+    /// How long other requests to the API, and exchanges on forwarded connections, may take.
+    let shortGrace: Duration
+
+    package init(_ ending: MemberEnding, grace: Duration, shortGrace: Duration) {
+        self.ending = ending
+        self.grace = grace
+        self.shortGrace = shortGrace
+    }
+}
+
+/// The order in which a node stops, up to the moment at which it may leave its cluster.
+///
+/// The next process cannot start before this one has ended. So a node that closes its listeners and
+/// then waits for a download is away for as long as that takes. And a node that leaves first
+/// accepts work that it can no longer do. The order avoids both:
+///
+/// 1. Announce the stop, and serve as usual until the requests that were open have ended.
+/// 2. Let new connections wait in their sockets, and finish the requests that came meanwhile. If
+///    one of them turns out to be a long transfer, serve as usual again until it has ended.
+/// 3. Close the listeners, and end at once what has no end: polls, streams and idle connections.
+/// 4. Send the last events and replies.
+///
+/// For example, with a download of 20 s open, visitors are served for these 20 s, and then wait for
+/// some milliseconds of step 2 and for the start of the next process.
+struct NodeStop {
+    /// Who brings work, from the outside in: a request of one may need the listeners of the next.
+    private enum Source: CaseIterable {
+        case visitors, members, programs
+    }
+
+    /// How long new connections wait for a transfer in step 2; it doubles with each further try.
+    private static let firstPause: Duration = .seconds(2)
+    /// The time for a request that comes at the last moment, also with a shorter grace.
+    private static let leastGrace: Duration = .seconds(1)
+    /// How long the last responses and replies may take on their way.
+    private static let flushTime: Duration = .milliseconds(250)
+
+    let settings: StopSettings
+    let listeners: [GatewayListener]
+    let core: GatewayCore
+    let node: NodeFeatures
+
+    private var open: OpenRequests { node.access.openRequests }
+    private var grace: Duration { max(settings.grace, Self.leastGrace) }
+
+    func run() async {
+        // `POST /leave` has finished the node's work, and has only left the listeners open.
+        let hasLeft: Bool = node.access.node.readiness.isLeaving
+        async let announcement: Void = node.metadata.announce(
+            settings.ending,
+            within: ServiceAnnouncer.timeout
+        )
+        await leaveBalancer()
+        let end: ContinuousClock.Instant = .now + (hasLeft ? .zero : settings.grace)
+        await finishOpenRequests(until: end)
+        await announcement
+        if !hasLeft {
+            if settings.ending == .leave { await node.queues.leave(within: settings.shortGrace) }
+            await node.queues.stepDown()
+            await pauseUntilIdle(until: end)
+        }
+        if .now >= end, case let count = open.count, count > 0 {
+            core.logger.warning(
+                "requests are still open after --shutdown-timeout",
+                metadata: ["count": "\(count)"]
+            )
+        }
+        await closeListeners(grace: hasLeft ? .zero : settings.shortGrace)
+        await node.eventsAndQueries.finish()
+        await node.access.node.finishCalls(within: Self.flushTime)
+        await node.queues.retire()
+    }
+
+    private func servers(where isWanted: (ListenerRole) -> Bool) -> [Server] {
+        listeners.filter { isWanted($0.role) }.map(\.server)
+    }
+
+    // MARK: Serving as usual
+
+    /// Fails the readiness path, and closes the public listeners once a balancer has noticed that.
+    private func leaveBalancer() async {
+        guard node.sites.settings.readyPath != nil else { return }
+        let servers: [Server] = servers { $0 == .visitors }
+        for server in servers { server.closeAfterResponses() }
+        await node.sites.withdraw()
+        for server in servers { server.beginShutdown(grace: grace + Self.leastGrace) }
+    }
+
+    private func finishOpenRequests(until end: ContinuousClock.Instant) async {
+        open.beginStop()
+        core.server.announceEnd()
+        let quiet: ContinuousClock.Instant = .now + Server.lastRequestTime
+        async let exchanges: Void = node.forwarder.finishExchanges(
+            within: min(settings.shortGrace, end - .now)
+        )
+        await node.localServices.drain(for: settings.ending)
+        await end.wait { !open.hasEarlier }
+        await exchanges
+        // Each client that is busy has had a response by then, and has closed its connection.
+        await quiet.wait { core.server.statistics.connectionsOpen == 0 }
+    }
+
+    // MARK: Pausing
+
+    private func pauseUntilIdle(until end: ContinuousClock.Instant) async {
+        var limit: Duration = min(Self.firstPause, grace)
+        while await !pause(atMost: limit), .now < end {
+            let last: Int = open.last
+            for source in Source.allCases { await pause(source, false) }
+            await end.wait { !open.hasOpen(among: ...last) }
+            limit *= 2
+        }
+        for source in Source.allCases { await pause(source, true) }
+    }
+
+    /// Pauses one source after the other; returns whether their requests have ended in time.
+    private func pause(atMost limit: Duration) async -> Bool {
+        let changesEnd: ContinuousClock.Instant = .now + grace
+        var end: ContinuousClock.Instant = .now + limit
+        for source in Source.allCases {
+            await pause(source, true)
+            let last: Int = open.last
+            // A change may wait for a program's next request, so it must not keep programs out.
+            if source != .programs {
+                await changesEnd.wait { !open.hasOpen(.change, among: ...last) }
+                end = max(end, .now + Self.flushTime)
+            }
+            await end.wait { !open.hasOpen(among: ...last) }
+            if open.hasOpen(among: ...last) { return false }
+        }
+        return true
+    }
+
+    private func pause(_ source: Source, _ isPaused: Bool) async {
+        switch source {
+        case .members:
+            await node.access.node.refuseCalls(isPaused ? settings.ending : nil)
+        case .visitors, .programs:
+            for server in servers(where: { ($0 == .visitors) == (source == .visitors) }) {
+                await server.pauseAccepting(isPaused)
+            }
+        }
+    }
+
+    // MARK: Closing
+
+    /// `apiGrace` is for the requests that the node itself answers.
+    private func closeListeners(grace apiGrace: Duration) async {
+        let start: ContinuousClock.Instant = .now
+        let transfersEnd: ContinuousClock.Instant = start + min(Self.firstPause, grace)
+        let isFinished: @Sendable () -> Bool = { [open, first = open.last + 1] in
+            !open.hasOpen(.now < transfersEnd ? nil : .change, among: first...)
+        }
+        let all: [Server] = servers { _ in true }
+        node.endWaits()
+        for server in all { server.beginShutdown(grace: max(grace, apiGrace)) }
+        await (start + grace).wait {
+            guard isFinished() else { return false }
+            for server in all { server.endExchanges(if: isFinished) }
+            return all.allSatisfy(\.hasEnded) || .now >= start + Server.lastArrivalTime
+        }
+        for server in servers(where: { $0 == .visitors }) {
+            server.beginShutdown(grace: Self.flushTime)
+        }
+        for server in all {
+            await server.shutdown(grace: max(Self.flushTime, start + apiGrace - .now))
+        }
+        await node.forwarder.close()
+        node.localServices.endStreams()
+        core.dns?.freeze()
+    }
+}
