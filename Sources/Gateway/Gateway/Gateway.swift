@@ -108,11 +108,12 @@ package final class Gateway: Sendable {
         publishing published: PublicSettings = PublicSettings()
     ) throws(GatewayStartError) -> Gateway {
         try validate(core.settings)
-        var all: [GatewayListener] = [
-            try GatewayListener(.api, on: core.settings.listen, core.routes, core)
-        ]
-        guard let node = core.node else { return Gateway(all, core) }
+        var all: [GatewayListener] = []
         do throws(GatewayStartError) {
+            for address in addressesOfAPI(core) {
+                all.append(try GatewayListener(.api, on: address, core.routes, core))
+            }
+            guard let node = core.node else { return Gateway(all, core) }
             if case .listener(let address) = core.settings.proxyPlace {
                 all.append(try GatewayListener(.proxy, on: address, node.proxyRoutes, core))
             }
@@ -135,10 +136,21 @@ package final class Gateway: Sendable {
             }
         } catch {
             for listener in all { listener.server.beginShutdown(grace: .zero) }
-            node.certificates.stop()
+            core.node?.certificates.stop()
             throw error
         }
         return Gateway(all, core)
+    }
+
+    /// Several if pingd.socket has the port of a wildcard; the first is the one to announce.
+    private static func addressesOfAPI(_ core: GatewayCore) -> [GatewaySettings.Listen] {
+        guard case .tcp(let host, let port) = core.settings.listen,
+            let wanted = SocketAddress(literal: host, port: port),
+            case let all = core.sockets.addresses(for: wanted), all != [wanted]
+        else { return [core.settings.listen] }
+        let own: String? = core.roster.localMember?.host
+        return (all.filter { $0.host == own } + all.filter { $0.host != own })
+            .map { .tcp(host: $0.host, port: port) }
     }
 
     /// Logs the listeners; call it when all settings apply, since clients wait for these lines.

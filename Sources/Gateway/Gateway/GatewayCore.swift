@@ -12,6 +12,7 @@ import Journal
 package import Logging
 package import Memberlist
 package import Messaging
+import Reactor
 import Serf
 import TLS
 
@@ -106,6 +107,8 @@ package final class GatewayCore: ObserverDelegate {
 
     package var history: MemberHistory { parts.history }
     var dns: DNSServer? { parts.dns }
+
+    var sockets: ListenerStore { parts.sockets }
 
     /// Begins the work in the background, now that the API listens.
     func start(on server: Server) {

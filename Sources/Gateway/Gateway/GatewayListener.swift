@@ -38,6 +38,7 @@ struct GatewayListener: Sendable {
             case .unix(let path): .unix(path: path)
             case .passed(let number): .passed(number)
             }
+        settings.store = core.sockets
         if isPlain { settings.identity = nil }
         // The API keeps threads of its own, so that it answers while visitors keep these busy.
         if role != .api, role != .sqs { settings.loops = core.node?.access.node.loops ?? [] }
@@ -47,8 +48,12 @@ struct GatewayListener: Sendable {
             throw role.own(GatewayStartError(error))
         }
         name = role == .visitors ? "public \(isPlain ? "HTTP" : "HTTPS")" : role.name
+        let isFirst: Bool = core.server.server == nil
         core.server.add(server)
-        if role == .api { core.start(on: server) }
+        if isFirst {
+            settings.address.place.map(core.sockets.noteAPI)
+            core.start(on: server)
+        }
         if role == .visitors { core.node?.sites.showCertificates(at: server) }
     }
 

@@ -6,6 +6,7 @@ package import GatewayMessages
 package import GatewayTraffic
 package import Journal
 package import Memberlist
+package import Reactor
 
 /// The parts of an API server that its program makes, because they come from settings or the
 /// journal.
@@ -24,6 +25,7 @@ package struct GatewayParts: Sendable {
     /// `nil` for a node that answers no DNS queries.
     package var dns: DNSServer?
     package var accessLog = AccessLog()
+    package var sockets = ListenerStore()
     package var startup = Startup()
     package var hooks = GatewayHooks()
     /// See `NodeDelegate.formerMembers`.

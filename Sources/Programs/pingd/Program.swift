@@ -21,6 +21,7 @@ enum Program {
         OrphanReaper.reap()
         let events = ProgramEvents()
         let environment = ProcessInfo.processInfo.environment
+        let sockets = InheritedSockets(environment)
         do throws(StartFailure) {
             switch try Invocation(arguments()) {
             case .answer(let text):
@@ -35,11 +36,12 @@ enum Program {
             case .check(let source):
                 events.enter(.checking)
                 begin { () throws(StartFailure) in
-                    try check(source, environment)
+                    try check(source, environment, sockets.ofUnits)
                     return .done
                 }
             case .run(let source):
-                begin { () async throws(StartFailure) in try await run(source, environment, events)
+                begin { () async throws(StartFailure) in
+                    try await run(source, environment, sockets, events)
                 }
             }
         } catch {
@@ -79,11 +81,13 @@ enum Program {
     /// Prints the settings that would apply, and starts nothing.
     private static func check(
         _ source: ConfigurationSource,
-        _ environment: [String: String]
+        _ environment: [String: String],
+        _ sockets: PassedSockets
     ) throws(StartFailure) {
         let configuration = try source.configuration(
             environment: environment,
-            hostName: MachineName.current
+            hostName: MachineName.current,
+            sockets: sockets
         )
         do {
             try Gateway.validate(configuration.gatewaySettings)
@@ -99,20 +103,25 @@ enum Program {
     private static func run(
         _ source: ConfigurationSource,
         _ environment: [String: String],
+        _ sockets: InheritedSockets,
         _ events: ProgramEvents
     ) async throws(StartFailure) -> DaemonExit {
         let hostName = MachineName.current
         let read = { @Sendable () throws(StartFailure) in
-            try source.configuration(environment: environment, hostName: hostName)
+            try source.configuration(
+                environment: environment,
+                hostName: hostName,
+                sockets: sockets.ofUnits
+            )
         }
         let configuration = try read()
-        configuration.sockets.closeOnExec()
         let output = DaemonOutput(configuration)
         let daemon = Daemon(
             configuration: configuration,
             logger: output.logger,
             transcript: output.transcribe,
             supervisor: Supervisor(environment),
+            sockets: sockets,
             read: read,
             events: events.stream,
             post: events.post,

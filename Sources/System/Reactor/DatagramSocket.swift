@@ -26,19 +26,29 @@ package final class DatagramSocket {
     ///
     /// If the socket `isShared`, other programs may listen at the address too, as all do that speak
     /// multicast DNS.
-    package init(
+    package convenience init(
         bindingTo address: SocketAddress,
         receiveBufferBytes: Int = 2 * 1_024 * 1_024,
         sendBufferBytes: Int? = nil,
         isShared: Bool = false
     ) throws(Errno) {
-        descriptor = try Descriptor.socket(address.family, SOCK_DGRAM)
+        let descriptor = try Descriptor.socket(address.family, SOCK_DGRAM)
         if isShared { try descriptor.setOption(SOL_SOCKET, SO_REUSEADDR, to: 1) }
         try descriptor.restrictToIPv6(address)
         try descriptor.bind(address)
         descriptor.requestBuffer(SO_RCVBUF, bytes: receiveBufferBytes)
         if let sendBufferBytes { descriptor.requestBuffer(SO_SNDBUF, bytes: sendBufferBytes) }
-        self.address = try descriptor.localAddress()
+        try self.init(descriptor)
+    }
+
+    /// Duplicates the passed descriptor `number`; the original stays open.
+    package convenience init(sharing number: Int32) throws(Errno) {
+        try self.init(try Descriptor.sharing(number))
+    }
+
+    private init(_ descriptor: consuming Descriptor) throws(Errno) {
+        address = try descriptor.localAddress()
+        self.descriptor = descriptor
         memory = .allocate(capacity: Self.batch * Self.largestDatagramBytes)
         datagrams = .allocate(capacity: Self.batch)
         datagrams.initialize(repeating: clinux_datagram())
@@ -48,6 +58,15 @@ package final class DatagramSocket {
         memory.deallocate()
         datagrams.deinitialize()
         datagrams.deallocate()
+    }
+
+    /// The address of the socket `number`; throws unless that is a UDP socket with a port.
+    static func address(ofPassed number: Int32) throws(Errno) -> SocketAddress {
+        guard try Descriptor.option(SO_TYPE, of: number) == Int32(SOCK_DGRAM.rawValue),
+            let address = SocketAddress(try SocketAddress.boundName(of: number).0),
+            address.port != 0
+        else { throw Errno(code: EINVAL) }
+        return address
     }
 
     /// For `EventLoop.register`.

@@ -23,6 +23,12 @@ extension Descriptor {
         Descriptor(adopting: try systemCall { clinux_socket(family, Int32(type.rawValue)) })
     }
 
+    /// Duplicates the descriptor of a socket, and makes the socket non-blocking.
+    static func sharing(_ number: Int32) throws(Errno) -> Descriptor {
+        guard fcntl(number, F_SETFL, fcntl(number, F_GETFL) | O_NONBLOCK) == 0 else { throw .last }
+        return Descriptor(adopting: try systemCall { fcntl(number, F_DUPFD_CLOEXEC, 3) })
+    }
+
     borrowing func bind(_ address: SocketAddress) throws(Errno) {
         let number = self.number
         _ = try systemCall { address.withPointer { Glibc.bind(number, $0, $1) } }

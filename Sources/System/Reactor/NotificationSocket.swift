@@ -17,21 +17,25 @@ package struct NotificationSocket: Sendable {
     }
 
     /// Sends one datagram, and drops it if the manager does not read for a second.
-    package func notify(_ lines: [String]) {
+    ///
+    /// - `passed`: a descriptor of which the manager gets a copy.
+    /// - Returns: whether the datagram was sent.
+    @discardableResult
+    package func notify(_ lines: [String], passing passed: Int32? = nil) -> Bool {
         let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue) | O_CLOEXEC, 0)
-        guard descriptor >= 0 else { return }
+        guard descriptor >= 0 else { return false }
         defer { close(descriptor) }
-        guard let (found, length) = Self.socketName(address) else { return }
+        guard let (found, length) = Self.socketName(address) else { return false }
         var name = found
         let isConnected = withUnsafePointer(to: &name) {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { connect(descriptor, $0, length) }
         }
-        guard isConnected == 0 else { return }
+        guard isConnected == 0 else { return false }
         // A connected socket is writable as soon as the queue of the manager has room.
         var room = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
         poll(&room, 1, 1_000)
         let text = Array(lines.joined(separator: "\n").utf8)
-        _ = send(descriptor, text, text.count, Int32(MSG_NOSIGNAL | MSG_DONTWAIT))
+        return clinux_send_descriptor(descriptor, text, text.count, passed ?? -1) >= 0
     }
 
     /// Converts a path, or a name behind `@` that is not in the file system (unix(7)).

@@ -320,12 +320,24 @@ extension ListeningSocket {
 
     /// Duplicates the passed descriptor `number`; the original stays open.
     package static func sharing(_ number: Int32) throws(Errno) -> ListeningSocket {
-        let address = try address(ofPassed: number)
-        let copy = fcntl(number, F_DUPFD_CLOEXEC, 3)
-        guard copy >= 0 else { throw .last }
-        let descriptor = Descriptor(adopting: copy)
-        guard fcntl(copy, F_SETFL, fcntl(copy, F_GETFL) | O_NONBLOCK) == 0 else { throw .last }
-        return ListeningSocket(address: address, descriptor: descriptor)
+        ListeningSocket(
+            address: try address(ofPassed: number),
+            descriptor: try Descriptor.sharing(number)
+        )
+    }
+
+    /// Shares the socket that `store` has at this address, or else binds a new one.
+    package static func open(
+        at address: SocketAddress,
+        in store: ListenerStore,
+        backlog: Int32 = 1_024
+    )
+        throws(Errno) -> ListeningSocket
+    {
+        guard let number = store.number(at: ListenerStore.Place(address)) else {
+            return try bind(to: address, backlog: backlog)
+        }
+        return try sharing(number)
     }
 
     /// The path of a unix socket.

@@ -100,7 +100,7 @@ final class NodeFeatures: Sendable {
             timeout: proxy?.responseTimeout ?? .seconds(65),
             logger: logger
         )
-        forwarder = Forwarder(beside: requests, logger: logger)
+        forwarder = Forwarder(beside: requests, sockets: parts.sockets, logger: logger)
         sites = PublicRoute(proxy: requests, monitor: monitor, streams: streams)
         certificates = CertificateDriver(
             access,

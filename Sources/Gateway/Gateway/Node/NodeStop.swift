@@ -101,7 +101,10 @@ struct NodeStop {
         let servers: [Server] = servers { $0 == .visitors }
         for server in servers { server.closeAfterResponses() }
         await node.sites.withdraw()
-        for server in servers { server.beginShutdown(grace: grace + Self.leastGrace) }
+        for server in servers {
+            server.releaseSocket()
+            server.beginShutdown(grace: grace + Self.leastGrace)
+        }
     }
 
     private func finishOpenRequests(until end: ContinuousClock.Instant) async {
@@ -170,6 +173,7 @@ struct NodeStop {
             !open.hasOpen(.now < transfersEnd ? nil : .change, among: first...)
         }
         let all: [Server] = servers { _ in true }
+        if settings.ending == .leave { core.sockets.releaseAll() }
         node.endWaits()
         for server in all { server.beginShutdown(grace: max(grace, apiGrace)) }
         await (start + grace).wait {

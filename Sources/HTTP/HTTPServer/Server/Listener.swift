@@ -115,8 +115,26 @@ package enum ListenAddress: Hashable, Sendable {
 extension ListenAddress {
     private static let unixPathBytes = 1...107
 
+    /// `nil` for a passed socket, and for a host that is no address.
+    package var place: ListenerStore.Place? {
+        switch self {
+        case .tcp(let host, let port): SocketAddress(literal: host, port: port).map { .init($0) }
+        case .unix(let path): .init(.unix(path: path))
+        case .passed: nil
+        }
+    }
+
+    /// Returns a socket for each of `count` loops, which share one socket if `store` keeps it.
+    func bind(count: Int, in store: ListenerStore) throws(ServerStartError) -> [ListenerHandover] {
+        guard let place else { return try bind(count: count) }
+        if store.keepsSockets, store.number(at: place) == nil, place.isFixed {
+            if let socket = try bind(count: 1)[0].take() { store.keep(socket.number, at: place) }
+        }
+        return try (store.number(at: place).map(Self.passed) ?? self).bind(count: count)
+    }
+
     /// Binds a socket for each of `count` loops; a new unix socket is for the first loop alone.
-    func bind(count: Int) throws(ServerStartError) -> [ListenerHandover] {
+    private func bind(count: Int) throws(ServerStartError) -> [ListenerHandover] {
         switch self {
         case .passed(let number):
             return try (0..<count).map { (_) throws(ServerStartError) in

@@ -39,7 +39,7 @@ package final class Server: Sendable {
     ) throws(ServerStartError) -> Server {
         let count = settings.loops.isEmpty ? max(1, settings.threads) : settings.loops.count
         let context = ServerContext(settings, router: router, logger: logger)
-        let sockets = try settings.address.bind(count: count)
+        let sockets = try settings.address.bind(count: count, in: settings.store)
         var loops: [ServerMailbox] = []
         for (index, socket) in sockets.enumerated() {
             do throws(Errno) {
@@ -142,7 +142,12 @@ package final class Server: Sendable {
     package func shutdown(grace: Duration) async {
         beginShutdown(grace: grace)
         for loop in loops { await loop.ended() }
-        socketFile?.remove()
+        if !context.settings.outlivesProcess { socketFile?.remove() }
+    }
+
+    /// Lets the socket close with this server, so that its clients are refused and go elsewhere.
+    package func releaseSocket() {
+        context.settings.address.place.map(context.settings.store.release)
     }
 
     /// Begins a shutdown without waiting for its end; a later `grace` can only shorten it.
@@ -257,8 +262,15 @@ package struct ServerSettings: Sendable {
     package var heartbeat: Duration = .seconds(15)
     /// Bytes of a stream's next piece, about.
     package var streamPieceBytes = 16 * 1024
+    /// Has the socket from a former process, and keeps it for the next.
+    package var store = ListenerStore()
 
     package init(address: ListenAddress) { self.address = address }
+
+    /// Whether a service manager keeps the socket open for the next process.
+    var outlivesProcess: Bool {
+        if case .passed = address { true } else { address.place.map(store.outlivesProcess) == true }
+    }
 }
 
 /// Why a server could not start.

@@ -19,11 +19,6 @@ extension ServerLoop {
         for connection in all { connection.closeAfterResponse() }
     }
 
-    /// Whether a service manager has passed the socket, which stays open for the next process.
-    private var isPassed: Bool {
-        if case .passed = context.settings.address { true } else { false }
-    }
-
     func stopAccepting() {
         listener?.close()
         listener = nil
@@ -36,7 +31,7 @@ extension ServerLoop {
         guard !isEnding else { return cutOff(after: grace) }
         closeAfterResponses()
         // Connections that wait in the socket would be reset when its last descriptor is closed.
-        if !isPassed { listener?.acceptWaiting() }
+        if !context.settings.outlivesProcess { listener?.acceptWaiting() }
         stopAccepting()
         isEnding = true
         let hasGrace = grace > .zero

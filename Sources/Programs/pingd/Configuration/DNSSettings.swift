@@ -34,13 +34,13 @@ enum DNSSettings: SettingGroup {
 
 extension Configuration {
     /// Starts to answer DNS queries; `nil` without `--dns`.
-    func startDNS() async throws(StartFailure) -> DNSServer? {
+    func startDNS(in store: ListenerStore) async throws(StartFailure) -> DNSServer? {
         guard let given = dnsAddress, let zone = ClusterZone(domain: dnsDomain) else { return nil }
         do throws(Errno) {
             guard let address = SocketAddress(literal: given.address, port: given.port) else {
                 throw .addressNotAvailable
             }
-            return try await DNSServer.start(zone, at: address)
+            return try await DNSServer.start(zone, at: address, in: store)
         } catch {
             throw StartFailure(ofDNSAt: given, error)
         }

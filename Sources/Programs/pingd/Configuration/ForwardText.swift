@@ -67,10 +67,10 @@ extension Configuration {
         return nil
     }
 
-    /// Throws what `prepareForwards` would, except for the ports that `isOwn` accepts.
-    func checkForwards(except isOwn: (UInt16) -> Bool = { _ in false }) throws(StartFailure) {
+    /// Throws what `prepareForwards` would, except for the addresses that `isOwn` accepts.
+    func checkForwards(except isOwn: (SocketAddress) -> Bool) throws(StartFailure) {
         for address in forwards.map(\.address) {
-            guard let code = ListenCheck.failure(AddressText(address)), !isOwn(address.port) else {
+            guard let code = ListenCheck.failure(AddressText(address)), !isOwn(address) else {
                 continue
             }
             throw StartFailure(ofForwardAt: address, Errno(code: code))
@@ -87,7 +87,7 @@ extension Configuration {
 }
 
 extension AddressText {
-    fileprivate init(_ address: SocketAddress) {
+    init(_ address: SocketAddress) {
         self.init(address: address.host, port: address.port)
     }
 }

@@ -127,7 +127,8 @@ struct ConfigurationSource: Sendable {
     /// `hostName` is the node's name if none was given.
     func configuration(
         environment: [String: String],
-        hostName: String?
+        hostName: String?,
+        sockets: PassedSockets = PassedSockets()
     ) throws(StartFailure) -> Configuration {
         let variable = environment[Self.fileVariable, default: ""]
         let path = file ?? (variable.isEmpty ? nil : variable)
@@ -136,7 +137,7 @@ struct ConfigurationSource: Sendable {
         return try Configuration(
             GivenSettings(flags: flags, environment: environment, file: file),
             hostName: hostName,
-            sockets: PassedSockets(environment)
+            sockets: sockets
         )
     }
 }

@@ -44,7 +44,7 @@ enum StartCheck {
         } else {
             try configuration.checkDNS()
         }
-        try configuration.checkForwards { RunningNode(on: $0) != nil }
+        try configuration.checkForwards { RunningNode(on: $0.port) != nil }
         if let directory = configuration.dataDirectory {
             do throws(JournalError) {
                 try checkDirectory(directory)

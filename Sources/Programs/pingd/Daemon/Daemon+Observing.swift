@@ -22,6 +22,7 @@ extension Daemon {
         var parts = GatewayParts(feed: try await makeFeed(journal))
         parts.history = try await makeHistory(journal)
         parts.hooks.journal = journal
+        parts.sockets = sockets.store
         let observer: ClusterObserver
         do throws(Errno) {
             observer = try ClusterObserver(settings, logger: logger)
@@ -50,7 +51,7 @@ extension Daemon {
 
     /// Handles events until a signal ends the program.
     private func attend(_ observer: ClusterObserver, _ gateway: Gateway) async {
-        supervisor.ready(status(of: observer))
+        becomeReady(status(of: observer))
         var current = configuration
         var reloads = ReloadQueue()
         for await event in events {

@@ -24,6 +24,7 @@ struct Daemon: Sendable {
     /// Prints a line of the ping/pong game.
     let transcript: @Sendable ([UInt8]) -> Void
     let supervisor: Supervisor
+    let sockets: InheritedSockets
     /// Reads the configuration again, for a reload.
     let read: @Sendable () throws(StartFailure) -> Configuration
     let events: AsyncStream<DaemonEvent>
@@ -58,6 +59,8 @@ struct Daemon: Sendable {
             let (node, gateway) = try await start(journal)
             var current: Configuration = configuration
             let exitStatus = await attend(node, gateway, &current)
+            // The unit does not start a node again that has lost its name.
+            if exitStatus != .done { sockets.store.releaseAll() }
             await stop(node, gateway, as: current)
             if let failure = StartFailure(nameLostBy: node) { return .failure(failure) }
             return .success(exitStatus)
@@ -73,12 +76,7 @@ struct Daemon: Sendable {
         } catch {
             throw StartFailure(error)
         }
-        try await awaitingAddress { () throws(StartFailure) in
-            try configuration.checkForwards()
-            for (role, address) in configuration.listeners {
-                try ListenCheck.check(address, of: role)
-            }
-        }
+        try await checkListeners()
         warnOfOversights()
     }
 
@@ -93,7 +91,10 @@ struct Daemon: Sendable {
         parts.jobTag = configuration.jobTag
         parts.accessLog = accessLog.log
         parts.hooks = gatewayHooks(journal)
-        parts.dns = try await awaitingAddress(configuration.startDNS)
+        parts.sockets = sockets.store
+        parts.dns = try await awaitingAddress { () async throws(StartFailure) in
+            try await configuration.startDNS(in: sockets.store)
+        }
         parts.formerMembers = try await formerMembers(in: journal)
         parts.pingPong = configuration.pingPong
         parts.pingPong?.transcript = transcript
@@ -182,13 +183,6 @@ struct Daemon: Sendable {
         }
         warnOfPublicFiles(in: configuration)
         warnOfDeployTokens(in: configuration)
-        for socket in configuration.sockets.all
-        where !configuration.listeners.contains(where: { $0.address == .passed(socket) }) {
-            logger.warning(
-                "no setting uses a socket that systemd passed",
-                metadata: ["name": "\(socket.name)", "descriptor": "\(socket.number)"]
-            )
-        }
     }
 
     private func gatewayHooks(_ journal: JournalStore?) -> GatewayHooks {
@@ -239,7 +233,7 @@ struct Daemon: Sendable {
             for task in supervision { task.cancel() }
         }
         // With `--join-once` the node is ready when it has joined.
-        if !configuration.joinOnce { supervisor.ready(status(of: node)) }
+        if !configuration.joinOnce { becomeReady(status(of: node)) }
         var reloads = ReloadQueue()
         for await event in events {
             switch event {
@@ -262,10 +256,15 @@ struct Daemon: Sendable {
             case .joinEnded(let report):
                 logFailures(of: report)
                 if report.contacted == 0 { return .nobodyReached }
-                supervisor.ready(status(of: node))
+                becomeReady(status(of: node))
             }
         }
         return .done
+    }
+
+    func becomeReady(_ status: String) {
+        sockets.store.fill()
+        supervisor.ready(status)
     }
 
     func log(ignored signal: Int32) {

@@ -14,12 +14,12 @@ struct PassedSockets: Equatable, Sendable {
 
     /// The first descriptor that is passed.
     private static let start: Int32 = 3
-    /// The largest count that is accepted, far more than units have.
-    private static let limit: Int32 = 1_024
+    /// The largest count that is accepted, more than the forwards and listeners of a node.
+    private static let limit: Int32 = 4_096
 
     private(set) var all: [Socket] = []
 
-    init() {}
+    init(_ all: [Socket] = []) { self.all = all }
 
     /// Reads `LISTEN_FDS` and `LISTEN_FDNAMES` if `LISTEN_PID` is this process.
     init(_ environment: [String: String], process: Int32 = getpid()) {
@@ -54,11 +54,6 @@ struct PassedSockets: Equatable, Sendable {
             )
         }
         return socket
-    }
-
-    /// Keeps the sockets from being inherited by child processes.
-    func closeOnExec() {
-        for socket in all { _ = fcntl(socket.number, F_SETFD, FD_CLOEXEC) }
     }
 }
 

@@ -36,6 +36,10 @@ int clinux_receive(int socket, struct clinux_datagram *datagrams, unsigned count
 /// sendmmsg(2) of at most 64 datagrams, without waiting. Returns how many went, or -1.
 int clinux_send(int socket, struct clinux_datagram *datagrams, unsigned count);
 
+/// Sends one message over a connected unix socket without waiting, with a copy of `descriptor`
+/// unless that is -1 (SCM_RIGHTS). Returns the bytes sent, or -1.
+long clinux_send_descriptor(int socket, const void *bytes, size_t count, int descriptor);
+
 /// socket(2) with SOCK_NONBLOCK | SOCK_CLOEXEC; `type` is SOCK_STREAM or SOCK_DGRAM.
 int clinux_socket(int family, int type);
 

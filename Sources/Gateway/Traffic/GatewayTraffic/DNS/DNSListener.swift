@@ -15,14 +15,30 @@ final class DNSListener: ReadinessHandler {
     private let socket: ListeningSocket
     private unowned let loop: EventLoop
     private let responder: DNSResponder
+    private let store: ListenerStore
     /// The oldest first.
     private var connections: [DNSConnection] = []
 
     var address: SocketAddress { packets.socket.address }
 
-    init(at address: SocketAddress, on loop: EventLoop, _ responder: DNSResponder) throws(Errno) {
-        let socket = try ListeningSocket.bind(to: address)
-        packets = DNSPackets(try DatagramSocket(bindingTo: socket.address), responder)
+    init(
+        at address: SocketAddress,
+        in store: ListenerStore,
+        on loop: EventLoop,
+        _ responder: DNSResponder
+    ) throws(Errno) {
+        let socket = try ListeningSocket.open(at: address, in: store)
+        let udp = ListenerStore.Place(address, isDatagram: true)
+        let datagrams: DatagramSocket =
+            if let number = store.number(at: udp) {
+                try DatagramSocket(sharing: number)
+            } else {
+                try DatagramSocket(bindingTo: socket.address)
+            }
+        store.keep(socket.number, at: ListenerStore.Place(address))
+        store.keep(datagrams.number, at: udp)
+        packets = DNSPackets(datagrams, responder)
+        self.store = store
         self.socket = socket
         self.loop = loop
         self.responder = responder
@@ -35,6 +51,11 @@ final class DNSListener: ReadinessHandler {
         for number in [packets.socket.number, socket.number] {
             try? loop.modify(number, for: .read)
         }
+    }
+
+    /// Leaves new connections to the next process if it gets the socket; this one would cut them.
+    func handOver() {
+        if store.outlivesProcess(ListenerStore.Place(address)) { loop.deregister(socket.number) }
     }
 
     func ready(_ readiness: Readiness) {

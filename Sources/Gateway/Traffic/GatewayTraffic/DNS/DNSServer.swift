@@ -29,14 +29,15 @@ package final class DNSServer: Sendable {
 
     package static func start(
         _ zone: ClusterZone,
-        at address: SocketAddress
+        at address: SocketAddress,
+        in store: ListenerStore = ListenerStore()
     ) async throws(Errno) -> DNSServer {
         let responder = DNSResponder(zone)
         let thread = try LoopThread.start(name: "dns") { _ in }
         let bound: Result<SocketAddress, Errno> = await withCheckedContinuation { continuation in
             thread.post { loop in
                 do throws(Errno) {
-                    let listener = try DNSListener(at: address, on: loop, responder)
+                    let listener = try DNSListener(at: address, in: store, on: loop, responder)
                     loop.resident = listener
                     continuation.resume(returning: .success(listener.address))
                 } catch {
@@ -57,7 +58,10 @@ package final class DNSServer: Sendable {
     }
 
     /// Answers from now on as if the node had not left, since resolvers would keep its absence.
-    package func freeze() { responder.freeze() }
+    package func freeze() {
+        responder.freeze()
+        thread.post { ($0.resident as? DNSListener)?.handOver() }
+    }
 
     package func stop() { thread.post { $0.stop() } }
 

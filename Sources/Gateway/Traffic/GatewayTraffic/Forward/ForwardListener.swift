@@ -27,8 +27,8 @@ final class ForwardSocket: Sendable {
 
     let listening: ListeningSocket
 
-    init(_ address: SocketAddress) throws(Errno) {
-        listening = try ListeningSocket.bind(to: address, backlog: Int32(Self.backlog))
+    init(_ address: SocketAddress, in store: ListenerStore) throws(Errno) {
+        listening = try ListeningSocket.open(at: address, in: store, backlog: Int32(Self.backlog))
     }
 }
 
@@ -61,8 +61,13 @@ final class ForwardListener: ReadinessHandler {
 
     func ready(_ readiness: Readiness) { accept(atMost: Self.batch) }
 
-    /// Accepts the connections that wait, which the socket's close would reset.
-    func acceptWaiting() { accept(atMost: ForwardSocket.backlog) }
+    /// Accepts the connections that wait, unless the next process gets them.
+    func acceptWaiting() {
+        guard !forwarder.sockets.outlivesProcess(ListenerStore.Place(forward.address)) else {
+            return
+        }
+        accept(atMost: ForwardSocket.backlog)
+    }
 
     private func accept(atMost count: Int) {
         do throws(Errno) {

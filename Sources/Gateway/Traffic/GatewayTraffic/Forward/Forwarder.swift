@@ -6,7 +6,7 @@ package import GatewayCluster
 import GatewayRequests
 package import Logging
 package import Memberlist
-import Reactor
+package import Reactor
 import ServiceRouting
 import Synchronization
 
@@ -25,12 +25,14 @@ package final class Forwarder: NodeFeature {
     let counts: ProxyCounts
     let start: Instant = MonotonicClock.now
     let services: LocalServices
+    let sockets: ListenerStore
     private let logger: Logger
     private let refusals = RepeatedWarning()
     private let plan = Mutex(Plan())
 
     /// Shares the balancers, limits and counts of `proxy`.
-    package init(beside proxy: RequestProxy, logger: Logger) {
+    package init(beside proxy: RequestProxy, sockets: ListenerStore, logger: Logger) {
+        self.sockets = sockets
         access = proxy.access
         traffic = proxy.traffic
         monitor = proxy.monitor
@@ -72,7 +74,7 @@ package final class Forwarder: NodeFeature {
                 present.sockets.first { $0.key.address == forward.address }?
                 .value
             guard next.sockets[forward] == nil else { continue }
-            do { next.sockets[forward] = try ForwardSocket(forward.address) } catch {
+            do { next.sockets[forward] = try ForwardSocket(forward.address, in: sockets) } catch {
                 throw ForwardError(address: forward.address, cause: error)
             }
         }
@@ -82,6 +84,13 @@ package final class Forwarder: NodeFeature {
     /// Replaces the forwards, and resets the connections of those that are gone.
     package func adopt(_ next: Plan) {
         let former: Plan = listen(next)
+        let addresses = Set<SocketAddress>(next.sockets.keys.map(\.address))
+        for forward in former.sockets.keys where !addresses.contains(forward.address) {
+            sockets.release(ListenerStore.Place(forward.address))
+        }
+        for (forward, socket) in next.sockets {
+            sockets.keep(socket.listening.number, at: ListenerStore.Place(forward.address))
+        }
         onEachLoop { connections in
             for case let end as ForwardIngress in connections.ends.values
             where next.sockets[end.forward] == nil {
