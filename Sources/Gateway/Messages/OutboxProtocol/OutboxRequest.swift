@@ -72,6 +72,8 @@ package enum OutboxCallResult: Equatable, Sendable {
     /// The recipient takes no calls at all.
     case noLanes
     case busy
+    /// The recipient has refused or lost the call because it restarts.
+    case restarting
     /// Any other end; the recipient may have the batch.
     case failed
 }

@@ -65,6 +65,8 @@ struct RecipientDelivery: Sendable {
     /// How long a call may take before the member counts as not confirming.
     private static let promptTime: Duration = .seconds(5)
     private static let longestPause: Duration = .seconds(60)
+    /// The pause while the recipient restarts, which is no failure and does not grow.
+    private static let restartPause: Duration = .milliseconds(100)
     /// The pause after a failure of the journal.
     private static let journalPause: Duration = .seconds(1)
 
@@ -243,6 +245,7 @@ struct RecipientDelivery: Sendable {
             phase = .offering(second)
         case .unknownMethod, .noLanes:
             take(.sendAlone(messages[...], until: context.now + Self.timeAlone), &context)
+        case .restarting: pause(for: Self.restartPause, &context)
         case .unreadable, .outOfOrder, .busy, .failed: postpone(messages[0], &context)
         }
     }
@@ -327,6 +330,7 @@ struct RecipientDelivery: Sendable {
         case .unknownMethod:
             context.suspendWindows(to: name)
             beginRound(&context)
+        case .restarting: pause(for: Self.restartPause, &context)
         case .busy, .outOfOrder: beginRound(&context)
         default: postpone(messages[0], &context)
         }

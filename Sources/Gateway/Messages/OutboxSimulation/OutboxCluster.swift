@@ -199,7 +199,7 @@ struct OutboxCluster {
     {
         var highest: UInt64 = 0
         switch result {
-        case .failed, .busy: process.troubled.insert(call.recipient)
+        case .failed, .busy, .restarting: process.troubled.insert(call.recipient)
         case .confirmed(let reply): highest = reply?.highest ?? 0
         case .inboxFull(_, let number): highest = number
         default: break

@@ -71,7 +71,8 @@ final class OutboxDriver: Sendable {
             switch state.withLock({ $0.exchange.failure(for: name, at: MonotonicClock.now) })
         {
         case .inboxFull: .inboxFull
-        case .notConfirmed: .notConfirmed
+        // An offer may have waited for the whole restart.
+        case .notConfirmed: access.roster.isRestarting(name) ? .sending : .notConfirmed
         case nil: .sending
         }
     }
@@ -116,7 +117,14 @@ final class OutboxDriver: Sendable {
             )
             result = .confirmed(OutboxReply(reply))
         } catch {
-            result = OutboxCallResult(error)
+            let isAbsence: Bool =
+                switch error {
+                case .busy, .lost, .unreachable, .memberNotAlive: true
+                default: false
+                }
+            result =
+                isAbsence && access.roster.isRestarting(call.recipient)
+                ? .restarting : OutboxCallResult(error)
         }
         run { state in
             state.calls[call.id] = nil
