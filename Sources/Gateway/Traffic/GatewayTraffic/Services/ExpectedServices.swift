@@ -7,6 +7,7 @@ import GatewayCluster
 import GatewayRequests
 import HTTP1
 package import HTTPServer
+import Memberlist
 import Reactor
 import ServiceRouting
 import Synchronization
@@ -104,10 +105,11 @@ package final class ExpectedServices: NodeFeature {
 }
 
 extension ServiceCatalog {
-    /// Whether a member that has not left has an instance, in any health; `nil` if not known.
+    /// Whether a member that has not left, or is restarting, has an instance; `nil` if not known.
     fileprivate func has(_ name: ServiceName, isTCP: Bool? = nil) -> Bool? {
         let isThere = self[name]?.instances.contains {
-            $0.health != .left && (isTCP == nil || isTCP == ($0.offer.scheme == .tcp))
+            ($0.health != .left || $0.member.isAddressable)
+                && (isTCP == nil || isTCP == ($0.offer.scheme == .tcp))
         }
         return isThere == true ? true : isComplete && !mayHide(name) ? false : nil
     }
