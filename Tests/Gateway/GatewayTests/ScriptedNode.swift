@@ -135,6 +135,7 @@ final class ScriptedNode: ClusterNode {
     }
 
     func refuseCalls(_ ending: MemberEnding?) async {}
+    func refuseMessages() async {}
     func finishCalls(within limit: Duration) async {}
 
     func leave(timeout: Duration) async throws(LeaveError) {

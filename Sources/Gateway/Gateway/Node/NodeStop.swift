@@ -83,6 +83,7 @@ struct NodeStop {
                 metadata: ["count": "\(count)"]
             )
         }
+        if settings.ending == .stop { await finishMessages() }
         await closeListeners(grace: hasLeft ? .zero : settings.shortGrace)
         await node.eventsAndQueries.finish()
         await node.access.node.finishCalls(within: Self.flushTime)
@@ -164,6 +165,15 @@ struct NodeStop {
     }
 
     // MARK: Closing
+
+    /// Gives readers the messages that are confirmed; later ones would find no reader here.
+    private func finishMessages() async {
+        await node.access.node.refuseMessages()
+        // The journal answers in order, so it has stored the earlier messages by then.
+        let (answers, answer) = AsyncStream<Void>.makeStream()
+        core.feed.findTrouble { _ in answer.finish() }
+        _ = await answers.next(within: Self.flushTime)
+    }
 
     /// `apiGrace` is for the requests that the node itself answers.
     private func closeListeners(grace apiGrace: Duration) async {

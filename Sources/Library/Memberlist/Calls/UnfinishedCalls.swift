@@ -20,13 +20,16 @@ enum CallRefusal {
 extension Node {
     /// Refuses calls because the node ends in this way, or with `nil` takes them again.
     package func refuseCalls(_ ending: MemberEnding?) async {
-        await changeCalls { $0.refusal = ending.map { $0 == .stop ? .restarting : .leaving } }
+        await changeLanes { $0.calls.refusal = ending.map { $0 == .stop ? .restarting : .leaving } }
     }
 
+    /// Takes no more messages from lanes, so that their senders keep them for the next process.
+    package func refuseMessages() async { await changeLanes { $0.lanes.takesMessages = false } }
+
     /// Returns when each traffic thread has made the change.
-    private func changeCalls(_ change: @escaping @Sendable (NodeCalls) -> Void) async {
+    private func changeLanes(_ change: @escaping @Sendable (LaneLoop) -> Void) async {
         await answer(ifStopped: ()) { node, answer in
-            node.lanes.threads.ask({ change($0.calls) }) { _ in answer.fulfil(()) }
+            node.lanes.threads.ask(change) { _ in answer.fulfil(()) }
         }
     }
 
@@ -39,7 +42,7 @@ extension Node {
     /// - Parameter limit: the longest time to wait.
     package func finishCalls(within limit: Duration) async {
         // Every thread refuses calls before the node shows that it is not ready.
-        await changeCalls { $0.refusal = $0.refusal ?? .leaving }
+        await changeLanes { $0.calls.refusal = $0.calls.refusal ?? .leaving }
         await answer(ifStopped: ()) { node, answer in
             node.readiness.isLeaving = true
             let threads: Gathering<Void> = Gathering { _ in answer.fulfil(()) }

@@ -45,6 +45,8 @@ final class LanePool {
     private(set) lazy var relay = LaneRelay(self)
     var budget = BodyBudget()
     var counts = LaneCounts()
+    /// False once the node leaves arriving messages unconfirmed, for its next process.
+    var takesMessages: Bool = true
     private(set) var peers: [MemberName: PeerLane] = [:]
     /// How far dropped lanes had come; a peer that was away sends its unconfirmed messages again.
     private var formerPositions: [MemberName: LanePosition] = [:]
@@ -266,6 +268,7 @@ final class LanePool {
     // MARK: Received messages
 
     func deliver(_ messages: [LaneArrivals.Message], from peer: PeerLane) {
+        guard takesMessages else { return }
         node.counters[.laneMessagesReceived] += UInt64(messages.count)
         let remote = acknowledgesManually ? loop.remote : nil
         node.deliver(LaneArrivals(messages, of: peer.name.text, on: remote))

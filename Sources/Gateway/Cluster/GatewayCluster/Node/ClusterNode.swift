@@ -37,6 +37,7 @@ package protocol ClusterNode: MemberSource {
 
     func join(_ addresses: [String], timeout: Duration) async -> [JoinOutcome]?
     func refuseCalls(_ ending: MemberEnding?) async
+    func refuseMessages() async
     func finishCalls(within limit: Duration) async
     func leave(timeout: Duration) async throws(LeaveError)
     func abandon(_ name: String)
