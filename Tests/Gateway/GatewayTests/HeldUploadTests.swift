@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayRequests
 import HTTP1
 import HTTPServer
 import Logging
@@ -40,13 +41,14 @@ import Testing
 
         private let heard = Mutex<[StreamedEvent]>([])
         private let remote: LoopRemote
+        let open = OpenRequests()
         var events: [StreamedEvent] { heard.withLock { $0 } }
 
         init(within budget: HeldUpload.Budget) throws {
             remote = try LoopThread.start(name: "upload") { _ in }
             remote.post { [self] loop in
                 let ends = Ends(loop, self)
-                let upload = HeldUpload(after: [:], within: budget) { outcome in
+                let upload = HeldUpload(after: [:], within: budget, among: open) { outcome in
                     if case .collected = outcome { ends } else { nil }
                 }
                 loop.resident = upload
@@ -80,10 +82,10 @@ import Testing
         for _ in 0..<2 {
             let upload = try Upload(within: budget)
             await upload.receive(.content([1]), .content([2]), .content([3]))
-            #expect(upload.events == [] && budget.isCollecting)
+            #expect(upload.events == [] && upload.open.hasEarlier)
             await upload.receive(.end(trailers: [:]))
             #expect(upload.events == [.content([1, 2, 3]), .end(trailers: [:])])
-            #expect(!budget.isCollecting)
+            #expect(!upload.open.hasEarlier)
             await upload.end()
         }
     }
@@ -107,7 +109,7 @@ import Testing
         let upload = try Upload(within: budget)
         await upload.receive(.content([1]), .left)
         try eventually { upload.events == [.content([1]), .left] }
-        #expect(!budget.isCollecting)
+        #expect(!upload.open.hasEarlier)
         await upload.end()
     }
 
@@ -115,7 +117,7 @@ import Testing
         let budget = HeldUpload.Budget(disk: disk)
         let upload = try Upload(within: budget)
         await upload.receive(.left)
-        #expect(upload.events == [] && !budget.isCollecting)
+        #expect(upload.events == [] && !upload.open.hasEarlier)
         await upload.end()
     }
 }

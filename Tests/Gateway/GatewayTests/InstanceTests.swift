@@ -260,7 +260,7 @@ extension Station {
         for query in ["instance=kept&persist=true", "instance=freed"] {
             #expect(try first.served.ask("POST /services/api/drain?" + query).status == 200)
         }
-        await first.gateway.drainServices()
+        await first.gateway.core.node?.localServices.drain(for: .leave)
         await first.stop()
         await journal.close()
         let reopened = try folder.open()

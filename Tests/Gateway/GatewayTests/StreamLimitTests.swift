@@ -82,20 +82,6 @@ import Testing
         #expect((1_000...1_024).contains(served.value))
     }
 
-    @Test func `the end of a node waits for requests, but not for streams or later ones`() async {
-        let limit = StreamLimit()
-        let first = HeldPermit(limit, .clients(of: "shop"))
-        let soon = ContinuousClock.now + .milliseconds(50)
-        await limit.finishRequests(until: soon)
-        #expect(.now >= soon)
-        first?.permit.becomeEndless()
-        let later = HeldPermit(limit, .clients(of: "shop"))
-        let end = ContinuousClock.now + .waitLimit
-        await limit.finishRequests(until: end)
-        #expect(.now < end)
-        withExtendedLifetime((first, later)) {}
-    }
-
     @Test func `streams leave descriptors for everything else`() {
         let limit = StreamLimit(descriptors: 1_000)
         let places = (0..<2_000).compactMap { HeldPermit(limit, .clients(of: "s\($0 % 50)")) }

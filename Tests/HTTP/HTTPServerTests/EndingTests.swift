@@ -100,7 +100,7 @@ import Testing
         let open = try TestConnection(first.boundAddress)
         try open.send(later)
         let responder = try await stage.nextResponder()
-        await first.handOver()
+        await first.pauseAccepting(true)
         let waiting = try TestConnection(first.boundAddress)
         try waiting.send(hello)
         responder.complete { text("done") }

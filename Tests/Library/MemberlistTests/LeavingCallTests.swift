@@ -40,6 +40,27 @@ import Testing
         func open() { gate.change { $0 = true } }
     }
 
+    @Test(arguments: [1, 200_000])
+    func `a call that a restarting node refuses is made again, with its whole body`(bytes: Int)
+        async throws
+    {
+        try await Slow.run { slow in
+            slow.open()
+            await slow.second.refuseCalls(.stop)
+            let body = [UInt8](repeating: 7, count: bytes)
+            let call = Task { [first = slow.first] in
+                try await first.call("slow", of: "second", body: body, timeout: .waitLimit)
+            }
+            try await eventually("the call to be refused twice") {
+                await slow.second.report()?.counters.contains {
+                    $0.name == "calls-taken" && $0.value > 2
+                } == true
+            }
+            await slow.second.refuseCalls(nil)
+            #expect(try await call.value == body)
+        }
+    }
+
     @Test(arguments: ["first", "second"])
     func `a node that is about to leave finishes its calls, and takes no new ones`(
         leaver: String

@@ -62,6 +62,7 @@ import Testing
             logger: output.logger,
             transcript: output.transcribe,
             supervisor: Supervisor([:]),
+            sockets: InheritedSockets([:]),
             read: { configuration },
             events: events,
             post: { continuation.yield($0) },

@@ -130,7 +130,7 @@ import Testing
             "service-tags": "a=b", "service-connections": "a=1", "service-check-host": "a=h",
             "service-check-status": "a=200", "service-check-command": "a=true",
             "service-check-timeout": "3s", "service-register": "127.0.0.1/32",
-            "shutdown-timeout": "1s",
+            "shutdown-timeout": "1s", "leave-on-stop": "true",
             "service-allow": "a=b,c", "forward": "1=a", "forward-insecure": "true",
             "public-listen": "127.0.0.1:1", "publish": "h/a=b", "public-acme-webroot": "/",
             "public-acme-peer": "http://h", "public-trusted-proxy": "10.0.0.1",

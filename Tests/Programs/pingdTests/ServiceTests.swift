@@ -30,7 +30,7 @@ import Testing
         #expect((before...monotonicMicroseconds).contains(stamp))
         #expect(try manager.next().first == "READY=1")
         program.send(signal: SIGTERM)
-        #expect(try manager.next() == ["STOPPING=1", "STATUS=leaving the cluster"])
+        #expect(try manager.next() == ["STOPPING=1", "STATUS=stopping"])
         #expect(try program.waitForExit() == 0)
     }
 
@@ -97,20 +97,16 @@ import Testing
 
     // MARK: - Sockets that are passed
 
-    /// Starts it as systemd would, with the listener as descriptor 3.
     private func start(
         passing listener: TestSocket,
         names: String?,
         _ arguments: [String]
     ) throws -> RunningProgram {
-        let pingd = try TestProgram("pingd").path
-        let empty = try Temporary.emptyFile()
-        let script =
-            "export LISTEN_PID=$$ LISTEN_FDS=1; exec 3<&0 <\(empty); exec \"$0\" \"$@\""
-        return try TestProgram(path: "/bin/sh").start(
-            ["-c", script, pingd] + Self.loopback + arguments,
-            environment: names.map { ["LISTEN_FDNAMES": $0] } ?? [:],
-            input: .descriptor(listener.descriptor)
+        try TestProgram("pingd").start(
+            Self.loopback + arguments,
+            [:],
+            passing: listener,
+            named: names
         )
     }
 
@@ -184,6 +180,26 @@ import Testing
     }
 }
 
+extension TestProgram {
+    /// Starts the program as systemd would, with the socket as descriptor 3.
+    func start(
+        _ arguments: [String],
+        _ environment: [String: String],
+        passing socket: TestSocket,
+        named name: String?
+    ) throws -> RunningProgram {
+        let empty = try Temporary.emptyFile()
+        let script = "export LISTEN_PID=$$ LISTEN_FDS=1; exec 3<&0 <\(empty); exec \"$0\" \"$@\""
+        var environment = environment
+        environment["LISTEN_FDNAMES"] = name
+        return try TestProgram(path: "/bin/sh").start(
+            ["-c", script, path] + arguments,
+            environment: environment,
+            input: .descriptor(socket.descriptor)
+        )
+    }
+}
+
 extension TestSocket {
     fileprivate var isListening: Bool {
         var value: Int32 = 0
@@ -203,6 +219,11 @@ final class NotifySocket {
         address = isAbstract ? "@" + name.dropFirst() : name
         socket = try TestSocket(SOCK_DGRAM, boundTo: "unix:" + address)
         socket.setTimeout(.waitLimit)
+    }
+
+    /// Sends a line, which follows all that programs have sent so far.
+    func mark(_ line: String) throws {
+        try TestSocket(SOCK_DGRAM, to: "unix:" + address).send(Array(line.utf8))
     }
 
     /// The next datagram's lines.

@@ -136,7 +136,7 @@ import Testing
             let status: StatusBody = try cluster.front.served.ask("GET /status").decoded()
             return status.ok && status.findings.map(\.code) == ["jobs-on-one-disk"]
         }
-        await cluster.holders[0].gateway.retireJobs()
+        await cluster.holders[0].gateway.core.node?.queues.retire()
         try expect(["holder-away back1"], at: cluster.front)
         #expect(
             try cluster.front.served.metrics().value("pingd_job_holders", ["state": "stopped"]) == 1

@@ -64,7 +64,12 @@ package final class NodeProcess: Sendable {
     /// Kills it, and starts another process with the same ports and arguments.
     package func restarted() throws -> NodeProcess {
         program.kill()
-        return try NodeProcess(name, arguments, at: place, port: port, httpPort: httpPort)
+        return try successor()
+    }
+
+    /// Starts another process with the same ports and arguments, after this one has ended.
+    package func successor() throws -> NodeProcess {
+        try NodeProcess(name, arguments, at: place, port: port, httpPort: httpPort)
     }
 
     /// Sends its API one request, such as `GET /members`.
