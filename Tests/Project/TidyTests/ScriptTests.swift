@@ -54,6 +54,40 @@ import Testing
         #expect(outcome.errors.hasSuffix("\n  Sources/Planted/Second.swift\n"))
     }
 
+    /// The copy has no git history, and shares the installed ruff.
+    @Test(.whenAsked) func `a fault in a new script is refused, and none in an older one`() throws {
+        let script = #"""
+            set -euo pipefail
+            "$0/scripts/lint" >&2
+            cd "$1" && cp -r "$0"/{.ci,Sources,Tests,docs,scripts} . && ln -s "$0/.build" .build
+            plant() {
+                printf '%b\n' "$2" >> "$1"
+                if scripts/lint > said; then echo "$1: accepted"; return; fi
+                grep -q "$1" said && echo "$1: refused"
+                rm "$1"
+            }
+            plant scripts/stack/main.py 'import unused'
+            plant scripts/good '#!/bin/sh\necho "$1"'
+            plant Tests/planted.py 'import unused'
+            plant scripts/python '#!/usr/bin/env python3\nprint(unknown)'
+            plant scripts/shell '#!/usr/bin/env bash\necho $1'
+            plant Tests/wide.sh "#!/bin/sh\\n# $(printf %099d 0)"
+            touch scripts/added.py
+            plant scripts/linting/older.txt scripts/added.py
+            """#
+        let outcome = try TestProgram(installed: "bash").run(
+            ["-c", script, Repository.root.path, Temporary.folder().path],
+            environment: ProcessInfo.processInfo.environment,
+            within: .seconds(600)
+        )
+        let accepted = ["scripts/stack/main.py", "scripts/good"].map { "\($0): accepted\n" }
+        let refused = [
+            "Tests/planted.py", "scripts/python", "scripts/shell", "Tests/wide.sh",
+            "scripts/linting/older.txt",
+        ].map { "\($0): refused\n" }
+        #expect(outcome.output == (accepted + refused).joined(), "\(outcome.errors)")
+    }
+
     @Test func `the rules see the scripts`() {
         #expect(Self.scripts.contains("scripts/test"))
         #expect(Self.scripts.contains("scripts/packaging/deb"))
