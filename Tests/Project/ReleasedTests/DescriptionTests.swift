@@ -10,7 +10,7 @@ import Testing
 @Suite(.scoped) struct DescriptionTests {
     @Test(arguments: [
         "openapi.yaml", "openapi-0.2.0.yaml", "openapi-0.3.0.yaml", "openapi-0.4.0.yaml",
-        "openapi-0.5.0.yaml",
+        "openapi-0.5.0.yaml", "openapi-0.6.0.yaml",
     ])
     func `every path, parameter, status, property and value that was released is described`(
         record: String

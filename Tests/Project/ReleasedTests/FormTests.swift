@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import Findings
 import LinkDiagnosis
 import OutboxProtocol
 import ServiceRouting
 import TestSupport
 import Testing
 
+@testable import Findings
 @testable import GatewayCluster
 @testable import GatewayHealth
 @testable import GatewayMessages
@@ -63,6 +63,26 @@ import Testing
             "tags.txt",
             in: jobs.map { "\($0.holderState): \(ReservedTag.jobs.rawValue)=\($0.value)" }
                 + findings.map { "rank \($0.rank): \(ReservedTag.findings.rawValue)=\($0.value)" }
+        )
+    }
+
+    @Test func `the tags of holders and of stops are written and read as they were released`()
+        throws
+    {
+        let jobs = [JobTag.HolderState.holding, .draining, .stopped]
+            .map { JobTag($0, run: 1_798_370_963_000) }
+        let idle = try #require(MemberTags.value(ofStops: [("api", 1_798_370_963), ("db", 1)]))
+        let endings: [MemberTags.Ending] = [.stop, .leave]
+        #expect(jobs.map { JobTag($0.value) } == jobs)
+        #expect(
+            MemberTags(["pingd.idle": idle]).stoppedServices == ["api": 1_798_370_963, "db": 1]
+        )
+        #expect(endings.map { MemberTags(["pingd.end": $0.rawValue]).isRetired } == [false, true])
+        try Released.expectKept(
+            "stop-tags.txt",
+            in: jobs.map { "\($0.holderState): \(ReservedTag.jobs.rawValue)=\($0.value)" }
+                + endings.map { "\($0): \(ReservedTag.ending.rawValue)=\($0.rawValue)" }
+                + ["stopped services: \(ReservedTag.stoppedServices.rawValue)=\(idle)"]
         )
     }
 

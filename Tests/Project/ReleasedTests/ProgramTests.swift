@@ -125,6 +125,7 @@ import Testing
         for (name, text) in [
             ("keyring", #"["AAECAwQFBgcICQoLDA0ODw=="]"#), ("tokens", "released-token read,send\n"),
             ("page.html", "<p>Back soon.\n"), ("secret", "0123456789abcdef\n"),
+            ("users", "ann:$2y$04$Vs4Ti0XNnMv47vDoc/gKPu9elIJD/bQ8JD2N5csAbyeT4uYKeCkz.\n"),
             ("eab", "key-id AAECAwQFBgcICQoLDA0ODwABAgMEBQYHCAkKCwwNDg8\n"),
         ] {
             let path = folder.appending(path: name).path()

@@ -86,6 +86,30 @@ import WireSecurity
         try Released.expectKept("methods/site-forms.txt", in: lines)
     }
 
+    @Test func `today's gateway describes and checks sites with rules as 0.6.0 did`() async throws {
+        let rules = [
+            "max-body=1MB", "timeout=10m", "buffer=false", "compress=true", "allow=10.0.0.0/8",
+            "header=X-Frame-Options: DENY",
+        ]
+        let node = try NodeProcess(
+            "one",
+            Self.keyed + rules.flatMap { ["--site", "shop.test/git " + $0] } + [
+                "--public-listen", TestPort.address(), "--publish", "shop.test=shop,old.test=old",
+                "--public-maintenance", "old.test",
+            ]
+        )
+        try eventually("the node to be ready") { try node.ask("GET /readyz").status == 200 }
+        let peer = try await member(beside: node)
+        var lines: [String] = []
+        for body in ["", "check"] {
+            let reply =
+                try await peer
+                .call("pingd.sites", of: "one", body: Array(body.utf8), timeout: .seconds(60))
+            lines += String(decoding: reply, as: UTF8.self).split(separator: "\n").map(String.init)
+        }
+        try Released.expectKept("methods/site-rules.txt", in: lines)
+    }
+
     @Test func `today's gateway and a released one share a certificate`() async throws {
         let node = try gateway(ReleasedJournal("\(Self.record)/one", authority: authority))
         let peer = try await member(beside: node)

@@ -260,3 +260,20 @@ public-redirect: {www.example.com: example.com}
 public-page: {503: FOLDER/page.html}
 service-sticky: {web: cookie}
 service-register: {shop: "127.0.0.1:20000-20999"}
+---
+sqs: 127.0.0.1:29324
+no-public-http2: true
+public-listen: 127.0.0.1:0
+publish: {example.com: web, staging.example.com: web}
+site:
+  example.com:
+    max-body: 100MB
+    compress: true
+    header: {Strict-Transport-Security: max-age=31536000, Server: ""}
+  example.com/git: {timeout: 10m, buffer: false}
+  staging.example.com: {password-file: FOLDER/users, allow: [10.0.0.0/8]}
+  staging.example.com/open: {password-file: off, allow: [0.0.0.0/0, "::/0"]}
+---
+public-listen: 127.0.0.1:0
+publish: example.com=web
+site: ["example.com/git timeout=10m", "example.com compress=true"]

@@ -62,6 +62,7 @@ no-jobs: false
 no-lane-relay: false
 no-lanes: false
 no-pong: false
+no-public-http2: false
 no-verify-incoming: false
 no-verify-outgoing: false
 observe-heartbeat-timeout: 1m
@@ -130,7 +131,9 @@ service-tags:
 service-weight:
 service:
 shutdown-timeout: 5s
+site:
 skip-inbound-label-check: false
+sqs:
 suspicion-max-timeout-mult: 6
 suspicion-mult: 3
 tcp-timeout: 1s

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import TestSupport
+import Testing
+
+@testable import JobQueue
+
+/// The bytes of `pingd.queue` and `pingd.job-sync` between members of 0.6.0 and later.
+@Suite(.scoped) struct SecondJobFormTests {
+    private let token = LeaseToken(job: 7, lease: 2, member: "one")
+    private let content = JobContent([65], attributes: ["trace": "a1"])
+    private let cutoff = JobPurge.Cutoff(run: 3, time: .origin - .seconds(4))
+    private var job = Job(
+        7,
+        in: "q",
+        JobOptions(),
+        by: "one",
+        replicas: ["one", "two"],
+        at: .origin
+    )
+    private var settings = QueueSettings()
+
+    init() {
+        job.history.added = .origin - .seconds(9)
+        job.history.since = .origin - .seconds(8)
+        job.history.worker = "w"
+        job.history.noteFailure(FailureReport(error: "no", isFinal: true), of: 1, at: .origin)
+        settings.defaults.delay = .seconds(1)
+        settings.defaults.ttl = .seconds(2)
+        settings.defaults.attempts = 3
+        settings.defaults.backoff = .seconds(4)
+        settings.lease = .seconds(5)
+        settings.sqsWait = .seconds(6)
+        settings.isPaused = true
+    }
+
+    @Test func `requests have the bytes that were released`() throws {
+        var added = NewJob(id: 7, settings.defaults, content)
+        added.fallback = JobChoices(JobOptions())
+        var purge = JobPurge([.waiting, .delayed], upTo: cutoff, includesCopies: true)
+        purge.after = job.position
+        var change = SettingsChange(settings, revision: 8)
+        change.fields = [.lease, .ttl, .paused]
+        let actions: [QueueRequest.Action] = [
+            .add([added], minCopies: 2),
+            .lease(limit: 3, duration: nil, wait: .seconds(1), worker: "w"),
+            .acknowledge([token]), .extend([token], by: .seconds(1), worker: "w"),
+            .release([token], delay: nil, FailureReport(error: "no", isFinal: true)),
+            .giveBack([token]), .listDead(after: 7, limit: 3, hasPayloads: true),
+            .endDead([7], isDiscarded: true), .count, .probe(wasSilent: true),
+            .list(.delayed, after: job.position, limit: 3), .show(7), .cancel([7]), .run([7]),
+            .cutoff(age: .seconds(1)), .purge(purge), .settings(nil), .settings(change),
+        ]
+        let requests = actions.map { QueueRequest($0, in: "q", form: .second) }
+        #expect(requests.map { QueueRequest.read($0.bytes) } == requests)
+        try Released.expectKept("methods/queue-calls.txt", in: requests.map(\.bytes.escaped))
+    }
+
+    @Test func `replies have the bytes that were released`() throws {
+        var leased = JobRequests.Leased(token: token, attempt: 1, attempts: 60, content: content)
+        leased.age = .seconds(1)
+        leased.duration = .seconds(2)
+        var dead = QueueReply.DeadLetter(
+            id: 7,
+            attempts: 2,
+            isExpired: true,
+            age: .seconds(1),
+            content: content
+        )
+        dead.history = job.history
+        var count = QueueCount(queue: "q")
+        count.damaged = 1
+        count.error = "no"
+        count.settings = StoredSettings(settings, revision: 8)
+        let replies: [QueueReply] = [
+            .leased([leased]), .dead([dead]), .counts([count], limitBytes: 10),
+            .jobs([JobView(job: job, state: .running, content: content)], next: job.position),
+            .purged(3, next: job.position), .settings(settings, copies: 2), .cutoff(cutoff),
+            .superseded(by: 9),
+        ]
+        let bytes = replies.map { $0.bytes(in: .second) }
+        #expect(bytes.map(QueueReply.read) == replies)
+        try Released.expectKept("methods/queue-replies.txt", in: bytes.map(\.escaped))
+    }
+
+    @Test func `holders exchange jobs and settings in the bytes that were released`() throws {
+        let stored = StoredSettings(settings, revision: 8)
+        let id = JobIDs.settings(of: "q")
+        var ofSettings = Job(id, in: "q", JobOptions(), by: "one", replicas: ["one"], at: .origin)
+        ofSettings.settings = stored
+        let state = PeerState(absences: 4, settledView: 5, wasMissed: true)
+        let call = JobSyncCall(
+            run: 1,
+            calleeRun: 2,
+            entries: [.init(job: job, content: content)],
+            primaries: ["one": 3],
+            peerState: state,
+            questions: [.init(queue: "q", key: 7)]
+        )
+        let reply = JobSyncReply(
+            run: 2,
+            answers: [.stored, .lacking, .newer(ofSettings)],
+            peerState: state,
+            knowledge: [.init(settings: stored, jobsOfKey: 6)]
+        )
+        #expect(JobSyncCall.read(call.bytes) == call && JobSyncReply.read(reply.bytes) == reply)
+        try Released.expectKept(
+            "methods/job-sync.txt",
+            in: [
+                "call: \(call.bytes.escaped)", "reply: \(reply.bytes.escaped)",
+                "id of the settings: \(id.jobText)",
+            ]
+        )
+    }
+}
