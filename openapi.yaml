@@ -2220,7 +2220,8 @@ paths:
       description: |
         A stream of `text/event-stream` (HTML Living Standard) that does not end. `event:` is the
         type, `data:` is JSON, and `id:` is a number that grows by one with each event, whatever the
-        filter.
+        filter. The type names the charset, UTF-8. The JSON escapes every character that a reader
+        may take for the end of a line, also U+0085, U+2028 and U+2029.
 
         - `member-join`, `member-update`, `member-suspect`, `member-alive`, `member-dead`,
           `member-leave`: a `MemberEvent`, in the order in which this node saw them
@@ -2378,6 +2379,7 @@ paths:
 
         With `Accept: application/x-ndjson`, each answer is a line of its own, as soon as it
         arrives. The last line is `{"silent":[…]}`. If it is missing, the stream was interrupted.
+        Charset and escapes are those of `GET /events`.
 
         In a Serf cluster, payload and filters have about 900 bytes together, and an answer about
         980. In other clusters, the pingd nodes with lanes are asked. An answer may have 1 MiB, and

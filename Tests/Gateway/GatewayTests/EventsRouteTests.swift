@@ -22,7 +22,7 @@ import Testing
         try await ServedNode.run { served in
             let reader = try EventReader(served.address)
             #expect(reader.head.hasPrefix("HTTP/1.1 200 OK\r\n"))
-            #expect(reader.head.contains("Content-Type: text/event-stream"))
+            #expect(reader.head.contains("Content-Type: text/event-stream; charset=utf-8\r\n"))
             #expect(reader.head.contains("Cache-Control: no-store"))
             #expect(try reader.nextBlock() == .init(type: nil, id: 0))
             let member = Member("node2", meta: #"{"zone":"1a"}"#)
@@ -48,6 +48,22 @@ import Testing
             let ping: MessageBody = try decoded(events[6])
             #expect((ping.seq, ping.from, ping.key, ping.value) == (1, "node2", "ping", 1))
             #expect(ping.text == #"{"key":"ping","value":1}"#)
+        }
+    }
+
+    @Test func `no character of a message, a name or a tag ends a line`() async throws {
+        let text = "ü\n\r\u{B}\u{C}\u{1C}\u{1D}\u{1E}\u{85}\u{2028}\u{2029}"
+        try await ServedNode.run { served in
+            let reader = try EventReader(served.address)
+            served.feed.hear(text, sender: "a\u{2028}")
+            let member = Member("b\u{85}", meta: "{\"zone\":\r\n\"\u{2029}\"}")
+            served.feed.hear(.changed(.joined(member), isSelf: false))
+            let events = try reader.next(2)
+            #expect(events.flatMap(\.data.unicodeScalars).filter { !(" "..."~" ~= $0) } == ["ü"])
+            let message: MessageBody = try decoded(events[0])
+            #expect(message.text == text && message.from == "a\u{2028}")
+            let joined: MemberEventBody = try decoded(events[1])
+            #expect(joined.member.meta?["zone"] == .string("\u{2029}"))
         }
     }
 

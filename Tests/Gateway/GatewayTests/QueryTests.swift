@@ -88,13 +88,13 @@ import Testing
                 try #require(!bytes.isEmpty)
                 seen += String(decoding: bytes, as: UTF8.self)
             }
-            #expect(seen.contains("Content-Type: application/x-ndjson\r\n"))
+            #expect(seen.contains("Content-Type: application/x-ndjson; charset=utf-8\r\n"))
             #expect(!seen.contains("silent"))
-            _ = try answer(try take("load", at: nodes[0]), "second", at: nodes[0])
+            _ = try answer(try take("load", at: nodes[0]), "second\u{2028}", at: nodes[0])
             while case let bytes = try asker.receive(), !bytes.isEmpty {
                 seen += String(decoding: bytes, as: UTF8.self)
             }
-            #expect(seen.contains("\"second\""))
+            #expect(seen.contains(#""second\u2028""#))
             #expect(seen.contains("{\"silent\":[]}\n\r\n0\r\n\r\n"))
         }
     }

@@ -67,6 +67,13 @@ import Testing
         #expect(outcome.status == 77)
     }
 
+    @Test func `a command gets one line, also from a node that escapes no line separator`() throws {
+        let events = [Self.opening, Self.frame(42, "web\u{2028}3")]
+        let server = try server(.bytes(Answer.stream(events)))
+        let outcome = try run([], server, TemporaryFolder(), command: ["cat"])
+        #expect(outcome.output == Self.data(#"web\u20283"#) + "\n")
+    }
+
     @Test func `a command is told why a member died, in words and as a code`() throws {
         func entry(_ time: String, _ summary: String) -> String {
             """

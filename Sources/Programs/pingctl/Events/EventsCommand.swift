@@ -3,6 +3,7 @@
 import ArgumentParser
 import FoundationEssentials
 import GatewayAPI
+import JSONText
 
 /// `pingctl events`: GET /events.
 struct EventsCommand: TableCommand {
@@ -193,11 +194,12 @@ struct EventsCommand: TableCommand {
         return gap?.sentence ?? "some events are lost"
     }
 
-    /// Data with a line end in it, which pingd does not send, still makes one line.
+    /// Data with a line end in it still makes one line; a node up to 0.6.0 sends U+2028 as it is.
     static func line(_ event: StreamEvent, of node: NodeURL?) -> [UInt8] {
         let data = event.data.contains(0x0A) ? JSONElements.compact(event.data) : event.data
-        guard let node else { return data + [0x0A] }
-        return NodeLine.json(node, "event", data) + [0x0A]
+        var line: [UInt8] = []
+        JSONLines.append(line: node.map { NodeLine.json($0, "event", data) } ?? data, to: &line)
+        return line + [0x0A]
     }
 }
 

@@ -24,7 +24,8 @@ package struct EventsRoute: Sendable {
         let head = Response(
             .ok,
             fields: [
-                "Content-Type": "text/event-stream", "Cache-Control": "no-store",
+                // Without the charset, Python's requests reads any `text/` as Latin-1.
+                "Content-Type": "text/event-stream; charset=utf-8", "Cache-Control": "no-store",
                 // Some reverse proxies collect a response before they forward it; events would
                 // wait.
                 "X-Accel-Buffering": "no",
@@ -113,7 +114,7 @@ enum EventFrame {
         frame.append(contentsOf: "\nid: ".utf8)
         frame.append(contentsOf: String(id).utf8)
         frame.append(contentsOf: "\ndata: ".utf8)
-        frame.append(contentsOf: data)
+        JSONLines.append(line: data, to: &frame)
         frame.append(contentsOf: "\n\n".utf8)
         return frame
     }

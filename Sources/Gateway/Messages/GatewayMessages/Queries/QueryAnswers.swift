@@ -102,7 +102,7 @@ final class StreamedAnswers: QueryAnswers {
     func begin() {
         let head = Response(
             fields: [
-                "Content-Type": Self.contentType, "Cache-Control": "no-store",
+                "Content-Type": Self.contentType + "; charset=utf-8", "Cache-Control": "no-store",
                 // Some reverse proxies collect a response before they forward it.
                 "X-Accel-Buffering": "no",
             ]
@@ -123,7 +123,7 @@ final class StreamedAnswers: QueryAnswers {
 
     private func add(_ line: [UInt8], isLast: Bool) {
         state.withLock { state in
-            state.lines += line
+            JSONLines.append(line: line, to: &state.lines)
             state.lines.append(0x0A)
             state.isOver = isLast
         }
