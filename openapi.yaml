@@ -614,7 +614,9 @@ paths:
         `--data-dir`.
 
         **Other bodies.** With `application/octet-stream`, the body is the payload, and query
-        parameters set the rest; they are errors with a JSON body.
+        parameters set the rest; they are errors with a JSON body. Without any parameter, bytes that
+        are a valid JSON request whose `to` finds a member get 400, because they would go to every
+        member. To send such bytes to all, add `reliable=true`.
         `application/x-www-form-urlencoded`, which `curl -d` sends by default, is read as JSON.
       tags: [messages]
       parameters:

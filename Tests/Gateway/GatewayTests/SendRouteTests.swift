@@ -2,6 +2,7 @@
 
 import Foundation
 import GatewayAPI
+import Synchronization
 import TestSupport
 import Testing
 
@@ -101,6 +102,50 @@ import Testing
             #expect(served.node.lastOrder?.recipients == .everyoneElse)
             #expect(served.node.lastOrder?.reliable == true)
         }
+    }
+
+    /// Posts bytes in a cluster with a live and a dead member.
+    private func post(bytes body: String, to target: String = "/send") async throws
+        -> (response: TestResponse?, order: MessageRequest?)
+    {
+        let node = ScriptedNode()
+        let members = [
+            Member("bank", meta: #"{"role":"db"}"#), Member("node1"), Member("old", .dead),
+        ]
+        node.script.withLock {
+            $0.snapshot = MemberSnapshot(version: 1, localName: "node1", members: members)
+        }
+        var response: TestResponse?
+        try await ServedNode.run(node) { served in
+            response = try served.post(body, type: "application/octet-stream", to: target)
+        }
+        return (response, node.lastOrder)
+    }
+
+    @Test(arguments: [
+        #"{"to":"bank","text":"x"}"#, #" {"json":{"id":1},"durable":true,"to":["typo","old"]}"#,
+        "\u{FEFF}" + #"{"to":"bank","text":"x"}"#, #"{"t\u006f":"node1","base64":"eA=="}"#,
+        #"{"to":{"meta":{"role":"db"}},"text":"x"}"#, #"{"to":{"owner":"k"},"text":"x"}"#,
+    ])
+    func `a request to members that is labelled as bytes is refused, with remedies that work`(
+        body: String
+    ) async throws {
+        let (response, order) = try await post(bytes: body)
+        let problem: ProblemBody = try #require(response).decoded()
+        #expect(problem.status == 400 && problem.field == "to" && order == nil)
+        #expect(problem.detail.contains("application/json") && problem.detail.contains("?reliable"))
+        let meant = try await post(bytes: body, to: "/send?reliable=true").order
+        #expect(meant?.recipients == .everyoneElse && meant?.payload == Array(body.utf8))
+    }
+
+    @Test(arguments: [
+        #"{"to":"ann@example.com","text":"x"}"#, #"{"to":"bank","amount":7}"#, #"{"to":"bank"}"#,
+        #"{"text":"x"}"#, #"{"owner":"ann","text":"x"}"#, #"{"json":{"to":"bank"}}"#,
+        #"{"to":"bank","text":"x"} more"#, #"{"to":{"meta":{"role":"none"}},"text":"x"}"#, "{",
+    ])
+    func `bytes that only resemble a request to members go to all`(body: String) async throws {
+        let order = try await post(bytes: body).order
+        #expect(order?.recipients == .everyoneElse && order?.payload == Array(body.utf8))
     }
 
     @Test func `the answer says of every copy what became of it`() async throws {

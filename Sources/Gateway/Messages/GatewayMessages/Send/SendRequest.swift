@@ -14,6 +14,9 @@ struct SendRequest {
     private static let options: [String] = [
         "reliable", "timeout", "wait", "durable", "ttl", "follow", "topic",
     ]
+    /// The fields of a JSON body.
+    static let fieldNames: [String] =
+        ["to", "owner", "near", "service", "meta"] + options + PayloadFields.names
 
     private(set) var payload: [UInt8] = []
     private(set) var recipients = SendRecipients.members(.everyoneElse)
@@ -28,6 +31,8 @@ struct SendRequest {
     private(set) var ttl: Duration?
     /// Whether a durable message goes to the next owner of its key, if the owner dies or leaves.
     private(set) var follows: Bool = false
+    /// Whether the payload came as bytes, without any parameter.
+    private var isBare: Bool = false
 
     init(_ request: Request) throws(Problem) {
         switch try BodyType(request) {
@@ -43,6 +48,7 @@ struct SendRequest {
             try self.init(json: request.body)
         case .bytes:
             try self.init(request.query, payload: request.body)
+            isBare = request.query.pairs.isEmpty
         }
     }
 
@@ -96,8 +102,7 @@ struct SendRequest {
         guard try reader.read(name, into: &choice) else {
             throw .unknownField(
                 name,
-                known: ["to", "owner", "near", "service", "meta"] + Self.options
-                    + PayloadFields.names,
+                known: Self.fieldNames,
                 otherwise: "the recipients go into to, and the content into text, json, "
                     + "base64, or key with value."
             )
@@ -254,6 +259,7 @@ struct SendRequest {
     /// Returns the order for the node; chosen members are looked up now.
     func messageRequest(by access: NodeAccess) throws(Problem) -> MessageRequest {
         let members = try recipients.members(by: access, following: follows)
+        if isBare { try MislabelledRequest.refuse(payload, by: access) }
         if wait == .delivered, !durable {
             try members.requireConfirmation(ofBytes: payload.count, by: access)
         }

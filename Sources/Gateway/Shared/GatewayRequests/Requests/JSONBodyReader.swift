@@ -5,7 +5,7 @@ package import JSONText
 /// Reads the members of the JSON object in a request's body; every refusal names the member.
 package struct JSONBodyReader {
     /// The depth of nested arrays and objects in a body.
-    static let maximumDepth = 64
+    package static let maximumDepth = 64
     /// Characters of a refused number that the refusal shows.
     private static let shownCharacters = 40
     /// Lists of recipients that a batch remembers.
