@@ -148,8 +148,13 @@ struct PingctlCommand: ParsableCommand {
 extension PingctlCommand {
     /// Parses a command line that begins with the name of a command.
     static func read(_ arguments: [String]) throws -> any ParsableCommand {
-        if let listing = QueuesCommand.listing(in: arguments) { return listing }
-        return try parseAsRoot(MembersCommand.markingCommand(in: arguments))
+        let command: any ParsableCommand =
+            try QueuesCommand.listing(in: arguments)
+            ?? parseAsRoot(MembersCommand.markingCommand(in: arguments))
+        if command is any ClientCommand {
+            try RepeatedOptions.check(arguments, of: type(of: command))
+        }
+        return command
     }
 }
 

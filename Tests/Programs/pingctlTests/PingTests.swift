@@ -27,15 +27,18 @@ import Testing
 
     private func run(
         _ arguments: [String],
-        _ server: CannedServer
+        _ server: CannedServer,
+        count: Int = 1
     ) throws -> TestProgram.Outcome {
         try TestProgram("pingctl")
-            .run(["ping", "--url", server.url, "--count", "1", "--wait", "100ms"] + arguments)
+            .run(
+                ["ping", "--url", server.url, "--count", "\(count)", "--wait", "100ms"] + arguments
+            )
     }
 
     @Test func `each ping has its own value, and goes to one member`() throws {
         let server = try server(send: .json(Samples.delivery([("node2", nil)])))
-        let outcome = try run(["--count", "3", "--interval", "10ms"], server)
+        let outcome = try run(["--interval", "10ms"], server, count: 3)
         #expect(outcome.status == 1)
         let pings = server.requests.filter { $0.hasPrefix("POST /send ") }
         #expect(pings.count == 3)

@@ -49,12 +49,12 @@ struct ProxyCommand: ClientCommand {
     @Option(
         name: [.customShort("d"), .customLong("data")],
         help: ArgumentHelp(
-            "The body: a text, @FILE, or @- for standard input. Without a Content-Type in -H, it "
-                + "is sent as a form.",
+            "The body: a text, @FILE, or @- for standard input. Several are joined with &. "
+                + "Without a Content-Type in -H, it is sent as a form.",
             valueName: "data"
         )
     )
-    var data: String?
+    var data: [String] = []
 
     @Flag(
         name: [.customShort("i"), .customLong("include")],
@@ -82,10 +82,10 @@ struct ProxyCommand: ClientCommand {
         guard method.map({ $0.utf8.allSatisfy(Self.isTokenByte) && !$0.isEmpty }) ?? true else {
             throw ValidationError("--request needs a method, such as PUT")
         }
-        guard !head || method ?? "HEAD" == "HEAD" && data == nil else {
+        guard !head || method ?? "HEAD" == "HEAD" && data.isEmpty else {
             throw ValidationError("--head sends a HEAD request; leave out --request and --data")
         }
-        guard method != "HEAD" || data == nil else {
+        guard method != "HEAD" || data.isEmpty else {
             throw ValidationError("HEAD has no body; leave out --data")
         }
         for field in fields {
@@ -108,8 +108,12 @@ struct ProxyCommand: ClientCommand {
         request.fields = fields
         request.accepts = nil
         request.timeout = nil
-        request.upload = try data.map { data throws(PingctlError) in
-            Upload(contentType: nil, bytes: try Self.body(data))
+        if !data.isEmpty {
+            let parts: [[UInt8]] = try data.map(Self.body)
+            request.upload = Upload(
+                contentType: nil,
+                bytes: Array(parts.joined(separator: "&".utf8))
+            )
         }
         client.pool.output = session.console
         let transfer = try client.pool.start(request)
