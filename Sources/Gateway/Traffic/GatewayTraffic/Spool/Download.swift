@@ -37,7 +37,7 @@ struct Download {
 
     init() {}
 
-    /// A short response has arrived whole, and leaves nothing for an application to wait for.
+    /// A short response fits into the window, and leaves nothing for an application to wait for.
     init(watching head: ResponseFrame) {
         guard head.length ?? .max > TransportLimits.shortBytes,
             head.fields["X-Accel-Buffering"] != "no"

@@ -10,7 +10,7 @@ import ServiceRouting
 /// Carries a request to an application on this host, over the connections of the calling loop.
 ///
 /// Its listener is a client's `ProxiedRequest`, or a `ProxyEgress` for that of another member.
-final class ApplicationTransport: RequestTransport, UpstreamListener {
+final class ApplicationTransport: RequestTransport, UpstreamListener, DeadlineHandler {
     /// A response that has not been passed on; if it breaks off, the client gets an error instead.
     private struct Withheld {
         let head: ResponseFrame
@@ -29,6 +29,8 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
 
     /// How long a drain waits for the end of the frame that a WebSocket is in.
     private static let frameTime: Duration = .seconds(1)
+    /// How long a short response waits for its rest; longer than a delayed acknowledgement (40 ms).
+    private static let withholdTime: Duration = .milliseconds(100)
 
     private let loop: EventLoop
     private let head: RequestFrame
@@ -45,6 +47,8 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     /// How the application and the client see its address; `nil` behind a public listener.
     private var addresses: ApplicationAddress?
     private var response: Response = .awaited(hasBytes: false)
+    /// Ends `withholdTime`; a response that arrives in one read needs no timer.
+    private var withholdTimer: TimerID?
     /// Whether only the close of the connection marks the end of the content.
     private var endsWithClose: Bool = false
     /// `nil` unless the response is a stream that a drain may end.
@@ -181,9 +185,19 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
     }
 
     func flush() {
-        if case .withheld(let withheld) = response, withheld.content.count >= withheld.awaited {
-            passWithheld()
+        if case .withheld(let withheld) = response {
+            if withheld.content.count >= withheld.awaited {
+                passWithheld()
+            } else if withholdTimer == nil {
+                withholdTimer = loop.schedule(at: loop.now + Self.withholdTime, for: self)
+            }
         }
+        listener?.flush()
+    }
+
+    /// Passes on a short response that the application writes slowly, such as a progress report.
+    func deadlineHasCome() {
+        passWithheld()
         listener?.flush()
     }
 
@@ -269,6 +283,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener {
         upstream = nil
         open = nil
         permit = nil
+        withholdTimer.take().map(loop.cancel)
         address.take().map(loop.dismiss)
     }
 }

@@ -48,7 +48,7 @@ enum TransportLimits {
     static let window: Int = 256 * 1024
     /// Bytes that a call or a reply itself may carry (docs/internals/lane-protocol.md §8).
     static let callBytes: Int = 64 * 1024 - 512
-    /// Responses up to this size go on in one piece, or fail as a whole.
+    /// Responses up to this size go on in one piece, or fail as a whole, unless they trickle.
     static let shortBytes: Int = 60 * 1024
 
     /// How long a request may take to its application after its visitor has left.
