@@ -756,7 +756,7 @@ paths:
         '409':
           description: >-
             `member-not-alive`: a named recipient is dead or has left. Nothing was sent. For some
-            seconds after a crash the message waits instead, in case the member restarts.
+            seconds after a crash or a stop the message waits instead, in case the member restarts.
             `idempotency-key-in-flight`: the request with this key is still in progress.
             `idempotency-key-interrupted`: the node stopped during the request with this key, which
             is not durable, and may have been carried out. `no-journal`: durable messages need

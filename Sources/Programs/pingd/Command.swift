@@ -61,13 +61,14 @@ struct PingdCommand: ParsableCommand {
             like 500ms, 1h30m or 3d, and sizes like 65536 or 64MiB.
 
             pingd logs to standard error, and prints the messages of the demo (--ping) to \
-            standard output. SIGTERM or SIGINT leaves the cluster and stops; a second one stops at \
+            standard output. SIGTERM or SIGINT finishes open requests and stops; a second stops at \
             once. SIGHUP reloads the file: log level, keys, tags, services, and the HTTP API's \
             certificates, tokens, permissions, host names and limits. If anything in it is wrong, \
             nothing changes. Open requests that the new settings refuse end. SIGUSR1 opens the \
             access log again. SIGUSR2, SIGQUIT and the like are ignored.
 
-            Under systemd, pingd supports Type=notify, the watchdog and socket activation.
+            Under systemd, pingd supports Type=notify, the watchdog, socket activation and the \
+            descriptor store.
 
             EXAMPLES
               pingd --name web1
