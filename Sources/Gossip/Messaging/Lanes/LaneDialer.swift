@@ -279,6 +279,9 @@ package struct LaneDialer: Equatable, Sendable {
     /// Lets the next round begin at once, however many have failed.
     package mutating func endPause(at now: Instant) { pauseEnd = min(pauseEnd, now) }
 
+    /// Forgets that no route was found, because that was while the peer's process had stopped.
+    package mutating func forgetUnreachability() { unreachableSince = nil }
+
     /// Ends the pause and makes the next one short, because the peer is back.
     package mutating func forgetFailures(at now: Instant) {
         failures = 0

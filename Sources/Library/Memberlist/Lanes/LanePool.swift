@@ -207,7 +207,7 @@ final class LanePool {
         }
         peer.losesCallsWithConnection = false
         peer.awaitedUntil = nil
-        peer.hasStopped = false
+        if exchange(&peer.hasStopped, with: false) { peer.lane.dialer.forgetUnreachability() }
         peer.capability = LaneCapability(metadata: member.metadata)
         if peer.endpoint != member.endpoint {
             // The connections to the old address are dead.
