@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayRequests
 import MessageBuffers
 import Reactor
 import Synchronization
@@ -79,7 +80,8 @@ final class CallPair: Sendable {
                 outgoing.body,
                 to: .upstream,
                 among: desk,
-                desk.counts
+                desk.counts,
+                OpenRequests()
             )
         }
         return CallHandle { action in

@@ -9,6 +9,7 @@ import HTTPServer
 import Journal
 import MemberAddresses
 import Memberlist
+import Messaging
 import Reactor
 import ServiceRouting
 import Synchronization

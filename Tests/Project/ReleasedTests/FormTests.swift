@@ -2,6 +2,7 @@
 
 import Determinism
 import LinkDiagnosis
+import Messaging
 import OutboxProtocol
 import ServiceRouting
 import TestSupport
@@ -72,7 +73,7 @@ import Testing
         let jobs = [JobTag.HolderState.holding, .draining, .stopped]
             .map { JobTag($0, run: 1_798_370_963_000) }
         let idle = try #require(MemberTags.value(ofStops: [("api", 1_798_370_963), ("db", 1)]))
-        let endings: [MemberTags.Ending] = [.stop, .leave]
+        let endings: [MemberEnding] = [.stop, .leave]
         #expect(jobs.map { JobTag($0.value) } == jobs)
         #expect(
             MemberTags(["pingd.idle": idle]).stoppedServices == ["api": 1_798_370_963, "db": 1]
