@@ -84,7 +84,7 @@ import Testing
         let former = TestPort.address()
         let program = try start(["--http", api], passing: TestSocket(listeningAt: former))
         #expect(try changes(until: "READY=1") == ["-" + Self.stored, "+" + Self.stored])
-        #expect(program.errors.wait(for: "passed address=\(former)") != nil)
+        #expect(program.errors.wait(for: "former process is closed address=\(former)") != nil)
         #expect(throws: (any Error).self) { try TestConnection(former) }
     }
 

@@ -53,11 +53,12 @@ struct InheritedSockets: Sendable {
         }
         let closed = store.close(except: configuration.places(beside: store))
         for (place, isOfUnit) in closed {
-            logger.log(
-                level: isOfUnit ? .warning : .info,
-                "no setting uses a socket that systemd passed",
-                metadata: ["address": "\(place.address)"]
-            )
+            let metadata: Logger.Metadata = ["address": "\(place.address)"]
+            if isOfUnit {
+                logger.warning("no setting uses a socket that systemd passed", metadata: metadata)
+            } else {
+                logger.info("a listener of the former process is closed", metadata: metadata)
+            }
         }
         await (ContinuousClock.now + Self.closeTime).wait {
             closed.allSatisfy { $0.isOfUnit || !$0.place.isTaken }
