@@ -162,11 +162,12 @@ class Host:
 
     def attempt(self, script: str) -> subprocess.CompletedProcess[str]:
         """Runs commands as root, in the folder with the guide's files."""
+        # A command that outlives nsenter becomes a zombie, which keeps its host from ending.
         return subprocess.run(
             ["nsenter", f"--target={self.init()}", "--mount", "--uts", "--ipc", "--net", "--pid",
-             "--root", "bash", "-ec", f"cd /srv/guide\n{script}"],
+             "--root", "timeout", str(STEP_SECONDS), "bash", "-ec", f"cd /srv/guide\n{script}"],
             env=ENVIRONMENT, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-            timeout=STEP_SECONDS, check=False)
+            timeout=2 * STEP_SECONDS, check=False)
 
     def run(self, script: str) -> str:
         result = self.attempt(script)
