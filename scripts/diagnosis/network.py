@@ -4,6 +4,8 @@
 The router is the network namespace of this process, which must be a new one.
 """
 
+import contextlib
+import ctypes
 import fcntl
 import heapq
 import os
@@ -12,6 +14,7 @@ import struct
 import subprocess
 import threading
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 TUNSETIFF = 0x400454CA
@@ -33,6 +36,11 @@ def address(host: int) -> str:
 
 def run(words: list[str], lines: list[str]) -> None:
     subprocess.run(words, input="\n".join(lines) + "\n", text=True, check=True)
+
+
+def enter(namespace: int) -> None:
+    if ctypes.CDLL(None, use_errno=True).setns(namespace, 0) != 0:
+        raise OSError(ctypes.get_errno(), "setns")
 
 
 class Network:
@@ -70,6 +78,17 @@ class Network:
     def on(self, host: int) -> list[str]:
         """The words in front of a command that is to run on a host."""
         return ["nsenter", f"--net=/proc/{self.keepers[host].pid}/ns/net"]
+
+    @contextlib.contextmanager
+    def entered(self, host: int) -> Iterator[None]:
+        """Moves this thread to a host. Sockets and threads that it makes there stay there."""
+        with (open("/proc/thread-self/ns/net") as router,
+              open(f"/proc/{self.keepers[host].pid}/ns/net") as namespace):
+            enter(namespace.fileno())
+            try:
+                yield
+            finally:
+                enter(router.fileno())
 
     def ip(self, host: int, *commands: str) -> None:
         run([*self.on(host), "ip", "-batch", "-"], list(commands))

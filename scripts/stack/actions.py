@@ -160,11 +160,6 @@ def start_pulses(trial: Trial, host: Host) -> None:
     trial.pulses.start()
 
 
-def upgrade(trial: Trial, host: Host) -> None:
-    with trial.outage(host, forwards_of(host)):
-        host.run(commands("Upgrade"))
-
-
 def reboot(trial: Trial, host: Host) -> None:
     before = shops(host)
     with trial.outage(host, forwards_of(host)):

@@ -2,14 +2,16 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Stands for apt on a host of the campaign. The files of Debian's packages are in /usr already, so
-# this does only what their installation scripts do. /srv/programs has the pingd to install.
+# this does only what their installation scripts do. /srv/programs has the pingd to install,
+# and its unit.
 set -euo pipefail
 
 install_pingd() {
     local former
     former=$(readlink /usr/bin/pingd || true)
     ln -sf "$(realpath /srv/programs/pingd)" /usr/bin/pingd
-    install -m 644 /srv/packaging/pingd.service /usr/lib/systemd/system
+    install -m 644 "$(realpath /srv/programs/pingd).service" /usr/lib/systemd/system/pingd.service
+    install -m 644 /srv/packaging/pingd.socket /usr/lib/systemd/system
     install -D -m 644 -t /usr/share/pingd /srv/packaging/pingd.rules.yml
     mkdir -p /etc/pingd
     rm -f /usr/sbin/policy-rc.d

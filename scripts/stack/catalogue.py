@@ -34,13 +34,13 @@ from actions import (
     stop_holders,
     stop_node,
     stop_shop,
-    upgrade,
     without_power,
 )
 from guide import DATABASE, MONITOR
 from hosts import NAMES
 from illnesses import ILLNESSES
 from losses import destroy_holders, destroy_host, lose_copies, lose_jobs, wipe_after_each_well
+from restarts import restart, upgrade
 
 
 def is_fault(action: Action) -> bool:
@@ -50,10 +50,10 @@ def is_fault(action: Action) -> bool:
 
 def is_quiet(action: Action, name: str) -> bool:
     """Whether the action affects neither visitors nor jobs, so that no node may warn."""
-    if action in (upgrade, reboot):
+    if action is reboot:
         return name != DATABASE
-    return action in (deploy, roll_back, reload, rotate_keys, restart_worker, drain,
-                      add_fifth_host, retire_fifth_host, add_alerts)
+    return action in (deploy, roll_back, reload, rotate_keys, restart, upgrade, restart_worker,
+                      drain, add_fifth_host, retire_fifth_host, add_alerts)
 
 
 # Each action, with the hosts among which the seed draws.
@@ -61,6 +61,7 @@ PLANNED: list[tuple[Action, list[str]]] = [
     (deploy, WEBS), (deploy_what_cannot_start, WEBS), (reload, NAMES),
     (rotate_keys, NAMES), (upgrade, WEBS), (upgrade, WORKERS), (reboot, WEBS), (reboot, WORKERS),
     (restart_worker, WORKERS), (drain, WEBS), (roll_back, WEBS), (retire_fifth_host, ["back3"]),
+    (restart, NAMES),
 ]
 FAULTS: list[tuple[Action, list[str]]] = [
     (deploy_what_fails_orders, WEBS), (kill_shop, WEBS), (freeze_shop, WEBS),
@@ -76,5 +77,6 @@ ACTIONS = PLANNED + FAULTS
 # Every run begins with the rest of the guide, a crash and a stop, however slow the machine is.
 OPENING: list[tuple[Action, str]] = [
     (deploy, "web1"), (rotate_keys, "web1"),
-    (add_fifth_host, "back3"), (add_alerts, MONITOR), (kill_node, "web2"), (stop_shop, "web1"),
+    (add_fifth_host, "back3"), (add_alerts, MONITOR), (upgrade, DATABASE),
+    (kill_node, "web2"), (stop_shop, "web1"),
 ]

@@ -15,6 +15,7 @@ from checker import (
     Harm,
     Observations,
     Outage,
+    ReleasedStop,
     Request,
     false_alerts,
     false_statuses,
@@ -25,6 +26,8 @@ from checker import (
 )
 from disks import Disks, Job, State, read_jobs
 from progress import Flow, TrackedJob, long_pauses, wrong_runs
+from restart_checker import DURABLE, Restart, TaskRun
+from steady import Attempt
 
 OUTAGE = Outage("web1", Harm.GATEWAY | Harm.SHOP, begin=100, noticed=110, repair=130, end=135)
 
@@ -100,6 +103,58 @@ class CheckerTests(unittest.TestCase):
             order = [Request("web1", "tea", 1, 2, status)]
             passed = [rows for rows in range(3) if not any(wrong_rows(order, ["tea"] * rows))]
             self.assertEqual(passed, allowed, status)
+
+
+class RestartTests(unittest.TestCase):
+    STOP = ReleasedStop("a", begin=100, ends={"a": 105, "b": 106, "c": 106})
+
+    def test_only_the_stop_of_a_release_excuses_a_request_that_needs_its_host(self) -> None:
+        for host, target, begin, is_excused in [
+            ("a", "", 99.5, True), ("a", "b", 104, True), ("b", "a", 105.5, True),
+            ("a", "", 98, False), ("a", "b", 105.5, False), ("b", "c", 102, False),
+        ]:
+            failed = [Attempt("call", host, target, "1", begin, begin + 1, OSError())]
+            self.assertTrue(Restart(failed).violations())
+            found = Restart(failed, released_stop=self.STOP).violations()
+            self.assertEqual(not found, is_excused, (host, target, begin))
+
+    def test_each_other_member_gets_a_confirmed_message_once(self) -> None:
+        for sender, inboxes, stop, is_wrong in [
+            ("b", {"a": ["1"], "b": []}, None, False), ("b", {"a": []}, None, True),
+            ("b", {"a": []}, self.STOP, False), ("b", {"a": ["1", "1"]}, self.STOP, True),
+            ("b", {"c": []}, self.STOP, True), ("a", {"b": []}, self.STOP, True),
+        ]:
+            sent = [Attempt(DURABLE, sender, "", "1", 102, 103)]
+            found = Restart(sent, inboxes, released_stop=stop).violations()
+            self.assertEqual(bool(found), is_wrong, (sender, inboxes, stop))
+
+    def test_a_finished_task_runs_again_only_beside_a_release_that_stops(self) -> None:
+        for host, end, stop, is_wrong in [
+            ("a", 102, None, True), ("a", 102, self.STOP, False), ("b", 102, self.STOP, True),
+            ("a", 106, self.STOP, True),
+        ]:
+            runs = [TaskRun("1", host, end), TaskRun("2", "b", 120), TaskRun("1", "b", 140)]
+            found = Restart([], runs=runs, released_stop=stop).violations()
+            self.assertEqual(bool(found), is_wrong, (host, end, stop))
+
+    def test_a_release_that_stops_excuses_jobs_at_other_hosts_only_with_the_database(self) -> None:
+        for host, time, has_database, is_wrong in [
+            ("a", 102, False, False), ("b", 102, False, True), ("b", 102, True, False),
+            ("a", 110, True, True),
+        ]:
+            seen = Observations(failed_jobs=[(host, time, "exit code 2")],
+                                released_stops=[replace(self.STOP, has_database=has_database)])
+            self.assertEqual(any(unexcused_failures(seen)), is_wrong, (host, time, has_database))
+
+    def test_a_release_that_stops_excuses_only_a_warning_about_messages_for_it(self) -> None:
+        blocked = "outbox-blocked: b keeps 7 durable messages for {}, because"
+        for text, time, is_wrong in [
+            (blocked.format("a"), 107, False), (blocked.format("a"), 120, True),
+            (blocked.format("c"), 107, True), ("journal-failing: a cannot store", 107, True),
+        ]:
+            seen = Observations(statuses=[Examination("b", time, time, False, [text])],
+                                quiet_times=[("upgrade", 90, 130)], released_stops=[self.STOP])
+            self.assertEqual(any(false_statuses(seen)), is_wrong, (text, time))
 
 
 class JudgeTests(unittest.TestCase):

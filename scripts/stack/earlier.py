@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Upgrades the guide's stack from the last release, 0.5.0, node by node."""
+"""Upgrades the guide's stack from an earlier release, node by node."""
 
 import itertools
 import json
@@ -12,6 +12,7 @@ from actions import WEBS, Action
 from disks import PULSE
 from guide import MONITOR, Stack
 from hosts import NAMES, Broken, Host, expect
+from restarts import restart, runs_release, upgrade
 from trial import Trial
 
 BACKLOG_JOBS = 1_000
@@ -61,17 +62,18 @@ def plan(trial: Trial) -> Iterator[tuple[Action, str]]:
     yield actions.add_alerts, MONITOR
     yield actions.start_pulses, MONITOR
     backlog = Backlog(stack)
-    stack.offer("pingd-new")
+    stack.packages.offer("pingd-new")
     orders = stack.pebble.orders
     for name in trial.chance.sample(NAMES, len(NAMES)):
-        host = stack.hosts[name]
-        before = stack.get(host, "/self")["version"]
-        yield actions.upgrade, name
-        if stack.get(host, "/self")["version"] == before:
-            raise Broken(f"{name} still runs {before}")
-        trial.seen.upgrades[name] = time.monotonic()
+        yield upgrade, name
+        if runs_release(stack.hosts[name]):
+            raise Broken(f"{name} still runs {stack.packages.release}")
+        if name in trial.seen.upgrades:
+            trial.seen.upgrades[name] = time.monotonic()
         yield actions.deploy, trial.chance.choice(WEBS)
         yield actions.rotate_keys, trial.chance.choice(NAMES)
+    # The first upgrade has brought the unit that keeps the listeners.
+    yield restart, trial.chance.choice(NAMES)
     backlog.finish()
     if crashed := [host.name for host in stack.hosts.values() if has_crashed(host)]:
         raise Broken(f"systemd has restarted the nodes of {crashed}")

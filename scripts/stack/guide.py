@@ -14,10 +14,11 @@ from typing import Any
 from authority import Pebble, resolve
 from hosts import NAMES, SITE, Host, expect
 from network import Network
+from packages import REPOSITORY, Packages
 
-REPOSITORY = Path(__file__).resolve().parents[2]
 PAGE = (REPOSITORY / "docs/guide.md").read_text()
 DATABASE, MONITOR = "back1", "back2"
+SQS = "127.0.0.1:9324"
 
 
 def blocks(heading: str) -> list[tuple[list[str], str]]:
@@ -31,37 +32,27 @@ def commands(heading: str) -> str:
     return blocks(heading)[0][1]
 
 
-def library_folders(programs: list[Path]) -> set[Path]:
-    """Where debug builds find Swift's runtime, if that is outside /usr."""
-    paths = re.findall(r"=> (/\S+)", subprocess.check_output(["ldd", *programs], text=True))
-    return {Path(path).parent for path in paths if not Path(path).resolve().is_relative_to("/usr")}
-
-
 class Stack:
     def __init__(self, folder: Path, programs: Path, old: Path | None, can_sicken: bool) -> None:
-        self.files, self.programs = folder / "srv/guide", folder / "srv/programs"
+        self.files, self.packages = folder / "srv/guide", Packages(folder, programs, old)
         shutil.copytree(REPOSITORY / "docs/guide", self.files)
-        if old:
-            # 0.5.0 has no rules for sites.
+        self.has_sqs = self.packages.release != "0.5.0"
+        if self.has_sqs:
+            with open(self.files / "pingd.yaml", "a") as settings:
+                settings.write(f"sqs: {SQS}\n")
+        else:
+            # 0.5.0 has no rules for sites either.
             web = self.files / "web.yaml"
             web.write_text(re.sub(r"^site:\n(?: .*\n)*", "", web.read_text(), flags=re.MULTILINE))
-        shutil.copytree(REPOSITORY / "scripts/packaging", folder / "srv/packaging")
-        self.programs.mkdir()
-        sources = {"pingctl": programs / "pingctl", "pingd-new": programs / "pingd"}
-        sources |= {"pingd-old": old} if old else {}
-        for name, source in sources.items():
-            shutil.copy(source, self.programs / name)
-        self.offer("pingd-old" if old else "pingd-new")
         self.network = Network(len(NAMES))
-        libraries = library_folders(list(sources.values()))
-        self.hosts = {name: Host(name, self.network, folder, libraries, can_sicken)
+        self.hosts = {name: Host(name, self.network, folder, self.packages.libraries, can_sicken)
                       for name in NAMES}
         self.webs = [host for name, host in self.hosts.items() if name.startswith("web")]
         self.workers = [host for host in self.hosts.values() if host not in self.webs]
         subprocess.run(["bash", "-ec", commands("Make the packages and secrets")],
                        cwd=self.files, check=True)
-        self.credentials = {
-            "Authorization": "Bearer " + (self.files / "admin.token").read_text().strip()}
+        self.token = (self.files / "admin.token").read_text().strip()
+        self.credentials = {"Authorization": f"Bearer {self.token}"}
         self.pebble = self.replace_authority(folder)
 
     def replace_authority(self, folder: Path) -> Pebble:
@@ -74,11 +65,6 @@ class Stack:
             settings.write(f"public-acme-directory: {pebble.directory}\n"
                            f"public-acme-ca: /srv/{pebble.authorities.name}\n")
         return pebble
-
-    def offer(self, program: str) -> None:
-        """Chooses the program that the package installs from now on."""
-        (self.programs / "pingd").unlink(missing_ok=True)
-        (self.programs / "pingd").symlink_to(program)
 
     def follow(self, *headings: str) -> None:
         for heading in headings:

@@ -84,7 +84,7 @@ def damage_payloads(trial: Trial, host: Host) -> Iterator[None]:
     expect("the damage to be reported", lambda: "jobs-damaged" in [
         finding["code"] for finding in trial.stack.get(host, "/status").get("findings", [])])
     # The warning would last for an hour.
-    with trial.outage(host, forwards_of(host)):
+    with trial.outage(host, Harm.NONE):
         host.run("systemctl restart pingd")
 
 
@@ -102,7 +102,7 @@ def step_clock(trial: Trial, host: Host, seconds: int) -> Iterator[None]:
     """The node also starts with the wrong time, which is then corrected while it runs."""
     with host.preload.stepped_clock(seconds):
         time.sleep(5)
-        with trial.outage(host, forwards_of(host)):
+        with trial.outage(host, Harm.NONE):
             host.run("systemctl restart pingd")
         yield
 

@@ -68,7 +68,7 @@ def plan(options: argparse.Namespace, end: float) -> Iterator[tuple[Action, str]
 def run(stack: Stack, options: argparse.Namespace) -> None:
     end = time.monotonic() + options.minutes * 60
     stack.boot()
-    trial = Trial(stack, build(stack), options.seed, is_earlier=bool(options.upgrade_from))
+    trial = Trial(stack, build(stack), options.seed)
     for action, name in earlier.plan(trial) if options.upgrade_from else plan(options, end):
         print(f"{time.monotonic():.2f} {name}: {action.__name__}", flush=True)
         begin = time.monotonic()
@@ -76,7 +76,9 @@ def run(stack: Stack, options: argparse.Namespace) -> None:
             trial.seen.first_fault = min(trial.seen.first_fault, begin)
         action(trial, stack.hosts[name])
         trial.expect_health()
-        if is_quiet(action, name):
+        is_database_away = any(
+            stop.has_database and stop.begin > begin for stop in trial.seen.released_stops)
+        if is_quiet(action, name) and not is_database_away:
             trial.seen.quiet_times.append((action.__name__, begin, time.monotonic()))
         if pause := trial.pulses.longest_pause(since=begin):
             print(f"    jobs paused for {pause:.1f} s", flush=True)

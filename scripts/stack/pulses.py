@@ -47,8 +47,8 @@ class Pulses:
                 self.repeat(self.production_end, BEAT_SECONDS, self.produce, queue, host, flow)
         print("first holders:", *map("=".join, zip(self.queues, NAMES)), flush=True)
 
-    def queue_of(self, host: Host) -> str:
-        names = (f"{PULSE}{number}" for number in range(200))
+    def queue_of(self, host: Host, prefix: str = PULSE) -> str:
+        names = (f"{prefix}{number}" for number in range(200))
         return next(name for name in names if name not in self.queues
                     and self.stack.get(host, f"/queues/{name}").get("holders", [])[:1]
                     == [host.name])

@@ -53,12 +53,13 @@ def problems(report: Any) -> list[str]:
 
 
 class Trial:
-    def __init__(self, stack: Stack, entrance: Entrance, seed: int, is_earlier: bool) -> None:
+    def __init__(self, stack: Stack, entrance: Entrance, seed: int) -> None:
         self.stack, self.chance = stack, random.Random(seed)
         self.versions = (f"v{number}" for number in itertools.count(2))
         self.visitors = Visitors(stack.webs, entrance, seed)
         self.seen = Observations(self.visitors.requests)
-        self.seen.upgrades = {name: math.inf for name in stack.hosts if is_earlier}
+        if stack.packages.release == "0.5.0":
+            self.seen.upgrades = dict.fromkeys(stack.hosts, math.inf)
         # The doctor is not asked at this host, which may not answer.
         self.target: Host | None = None
         self.truth = Truth(stack, self.visitors, self.seen)
