@@ -49,9 +49,13 @@ measure_services() {
     end_all_nodes
 }
 
-with_instances() {
+require_pingctl() {
     [[ $pingd != "$release_folder"/* ]] || release_build --product pingctl >&2
     [[ -x ${pingd%/*}/pingctl ]] || { echo "bench: $1 needs pingctl beside $pingd" >&2; exit 64; }
+}
+
+with_instances() {
+    require_pingctl "$1"
     in_network instances.py "$pingd" "$goserver" "$@"
 }
 
@@ -61,6 +65,25 @@ measure_deploys() {
     "$servers/bin/pip" install --quiet --disable-pip-version-check 'gunicorn>=23,<24' \
         'uvicorn>=0.30,<1' >&2
     with_instances deploys "$deploys" "$servers/bin"
+}
+
+# restart_gateway KIND PROGRAM: a container then ends with the measurement, however that ends.
+restart_gateway() {
+    PATH=$PATH:/usr/sbin:/sbin PYTHONPATH=scripts/diagnosis:scripts/stack:scripts/deploys \
+        unshare --net --pid --mount-proc --kill-child=TERM \
+        python3 -B scripts/restarts/bench.py "$@" "$restarts"
+}
+
+measure_restarts() {
+    if ((EUID != 0)); then
+        echo "bench: only root can boot containers, so restarts is left out" >&2
+    elif [[ $1 == haproxy ]]; then
+        restart_gateway haproxy haproxy
+    else
+        require_pingctl restarts
+        restart_gateway systemd "$pingd"
+        restart_gateway bare "$pingd"
+    fi
 }
 
 measure_errors() { with_instances errors "$errors_seconds" "$1"; }
