@@ -205,6 +205,27 @@ import Testing
         withExtendedLifetime(silent) {}
     }
 
+    @Test func `a send that waits for its recipient keeps no other client out of a stopping node`()
+        throws
+    {
+        let (back, front) = try pair()
+        back.program.send(signal: SIGSTOP)
+        let body = #"{"to":"back","text":"x","wait":"delivered","timeout":"60s"}"#
+        let send = try TestConnection(
+            front.httpAddress,
+            request: "POST /send",
+            body: Array(body.utf8)
+        )
+        try eventually { try front.ask("GET /self").body.contains(#""lane-messages-sent":1"#) }
+        front.program.send(signal: SIGTERM)
+        // The node's announcement and its wait for idle connections are over after 1.5 s.
+        let end = ContinuousClock.now + .seconds(2)
+        try eventually { try front.ask("GET /healthz").status == 200 && .now > end }
+        back.program.send(signal: SIGCONT)
+        #expect(try send.lastResponse().body.contains(#""status":"delivered""#))
+        #expect(try front.program.waitForExit() == 0)
+    }
+
     @Test func `each send that a stopping node accepts is carried out`() async throws {
         let (back, front) = try pair()
         let sender = inBackground {

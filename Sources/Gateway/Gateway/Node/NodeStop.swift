@@ -112,10 +112,12 @@ struct NodeStop {
         open.beginStop()
         core.server.announceEnd()
         let quiet: ContinuousClock.Instant = .now + Server.lastRequestTime
-        async let exchanges: Void = node.forwarder.finishExchanges(
-            within: min(settings.shortGrace, end - .now)
-        )
+        let soon: ContinuousClock.Instant = min(end, .now + settings.shortGrace)
+        async let exchanges: Void = node.forwarder.finishExchanges(within: soon - .now)
         await node.localServices.drain(for: settings.ending)
+        for server in servers(where: { $0 != .visitors }) {
+            await server.finishResponses(until: soon)
+        }
         await end.wait { !open.hasEarlier }
         await exchanges
         // Each client that is busy has had a response by then, and has closed its connection.
@@ -193,6 +195,11 @@ struct NodeStop {
         }
         for server in servers(where: { $0 == .visitors }) {
             server.beginShutdown(grace: Self.flushTime)
+        }
+        // A doctor's run, or a poll at another member, would keep all other clients out.
+        await min(transfersEnd, start + apiGrace).wait { all.allSatisfy(\.hasEnded) }
+        for server in all {
+            server.endReads()
         }
         for server in all {
             await server.shutdown(grace: max(Self.flushTime, start + apiGrace - .now))

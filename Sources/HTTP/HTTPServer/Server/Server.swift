@@ -128,6 +128,24 @@ package final class Server: Sendable {
         await turned()
     }
 
+    /// Waits for the responses that handlers are making now, but not for polls and endless streams.
+    package func finishResponses(until end: ContinuousClock.Instant) async {
+        await withCheckedContinuation { continuation in
+            let waiter = ResumeOnRelease(continuation)
+            for loop in loops {
+                loop.post { server in
+                    let busy = server.sessions.values.filter(\.isMakingResponse)
+                    server.finishResponses(of: busy, until: end, holding: waiter)
+                }
+            }
+        }
+    }
+
+    /// Refuses the GET requests that still wait for their handlers; their clients lose nothing.
+    package func endReads() {
+        for loop in loops { loop.post { for session in $0.sessions.values { session.endRead() } } }
+    }
+
     /// Has the handlers of streamed requests end them, if `mayEnd` holds on their loop.
     package func endExchanges(if mayEnd: @escaping @Sendable () -> Bool) {
         for loop in loops {

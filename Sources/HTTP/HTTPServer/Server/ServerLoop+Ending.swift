@@ -19,6 +19,22 @@ extension ServerLoop {
         for connection in all { connection.closeAfterResponse() }
     }
 
+    /// Holds `waiter` until the sessions have their responses; each takes no further request.
+    func finishResponses(
+        of sessions: [Session],
+        until end: ContinuousClock.Instant,
+        holding waiter: ResumeOnRelease
+    ) {
+        guard !sessions.isEmpty, .now < end else { return }
+        loop.schedule(at: loop.now + .milliseconds(10)) { [weak self] in
+            self?.finishResponses(
+                of: sessions.filter(\.isMakingResponse),
+                until: end,
+                holding: waiter
+            )
+        }
+    }
+
     func stopAccepting() {
         listener?.close()
         listener = nil
@@ -77,6 +93,16 @@ extension ServerLoop {
 
 extension Session {
     var isNew: Bool { requestNumber == 0 }
+
+    var isMakingResponse: Bool {
+        !isClosed && (pending?.endsWithClient == false || stream?.response.hasEnd == true)
+    }
+
+    func endRead() {
+        guard !isClosed, let pending, pending.metadata.request?.head.method == .get else { return }
+        if case .later(let cancel, _) = pending.kind { cancel?() }
+        answer(pending, with: server.router.problem(.shuttingDown))
+    }
 
     func closeAfterResponse() { connection.closesAfterResponse = true }
 
