@@ -163,7 +163,7 @@ package final class GatewayCore: ObserverDelegate {
 
     private func askWorker(_ request: CallRequest) async throws(CallError) -> [UInt8] {
         guard let open = node?.access.openRequests else { throw .unknownMethod }
-        return try await open.counting(.change) { () async throws(CallError) in
+        return try await open.counting(.change, from: .members) { () async throws(CallError) in
             try await parts.calls.answer(request)
         }
     }

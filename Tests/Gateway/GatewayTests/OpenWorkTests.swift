@@ -17,12 +17,15 @@ import Testing
 
     @Test func `requests that keep coming do not prolong the wait for those that were open`() {
         let open = OpenRequests()
-        var held = [Held(open.add(.change))]
+        var held = [Held(open.add(.change, from: .visitors))]
         open.beginStop()
-        held.append(Held(open.add(.change)))
+        held.append(Held(open.add(.change, from: .visitors)))
         let last = open.last
-        held.append(Held(open.add(.transfer)))
+        held.append(Held(open.add(.transfer, from: .members)))
         #expect(open.hasEarlier && open.count == 3)
+        #expect(
+            open.hasOpen(from: .members, among: 0...) && !open.hasOpen(from: .programs, among: 0...)
+        )
         held.removeFirst()
         #expect(!open.hasEarlier && open.hasOpen(.change, among: ...last))
         held[0].ticket.becomeTransfer()

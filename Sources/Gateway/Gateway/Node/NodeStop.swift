@@ -41,10 +41,7 @@ package struct StopSettings: Sendable {
 /// For example, with a download of 20 s open, visitors are served for these 20 s, and then wait for
 /// some milliseconds of step 2 and for the start of the next process.
 struct NodeStop {
-    /// Who brings work, from the outside in: a request of one may need the listeners of the next.
-    private enum Source: CaseIterable {
-        case visitors, members, programs
-    }
+    private typealias Source = OpenRequests.Source
 
     /// How long new connections wait for a transfer in step 2; it doubles with each further try.
     private static let firstPause: Duration = .seconds(2)
@@ -128,31 +125,36 @@ struct NodeStop {
 
     private func pauseUntilIdle(until end: ContinuousClock.Instant) async {
         var limit: Duration = min(Self.firstPause, grace)
-        while await !pause(atMost: limit), .now < end {
+        while .now < end {
+            if await pause(atMost: limit) { return }
             let last: Int = open.last
             for source in Source.allCases { await pause(source, false) }
             await end.wait { !open.hasOpen(among: ...last) }
             limit *= 2
         }
-        for source in Source.allCases { await pause(source, true) }
+        // What is open after this pause is cut. Slow requests that keep coming get the time that
+        // their like has needed; a lone download gets no more than before.
+        limit = min(grace, max(Self.firstPause, open.longest * 1.25))
+        for source in Source.allCases { await pause(source, atMost: limit) }
     }
 
-    /// Pauses one source after the other; returns whether their requests have ended in time.
+    /// Pauses one source after the other; returns false as soon as a request does not end in time.
     private func pause(atMost limit: Duration) async -> Bool {
-        let changesEnd: ContinuousClock.Instant = .now + grace
-        var end: ContinuousClock.Instant = .now + limit
-        for source in Source.allCases {
-            await pause(source, true)
-            let last: Int = open.last
-            // A change may wait for a program's next request, so it must not keep programs out.
-            if source != .programs {
-                await changesEnd.wait { !open.hasOpen(.change, among: ...last) }
-                end = max(end, .now + Self.flushTime)
-            }
-            await end.wait { !open.hasOpen(among: ...last) }
-            if open.hasOpen(among: ...last) { return false }
-        }
+        for source in Source.allCases where await !pause(source, atMost: limit) { return false }
         return true
+    }
+
+    /// Returns whether the source's requests have ended; `limit` is for its transfers.
+    @discardableResult
+    private func pause(_ source: Source, atMost limit: Duration) async -> Bool {
+        await pause(source, true)
+        let start: ContinuousClock.Instant = .now
+        // A change may wait for a program's next request, so it must not keep programs out.
+        if source != .programs {
+            await (start + grace).wait { !open.hasOpen(.change, from: source, among: 0...) }
+        }
+        await (start + limit).wait { !open.hasOpen(from: source, among: 0...) }
+        return !open.hasOpen(from: source, among: 0...)
     }
 
     private func pause(_ source: Source, _ isPaused: Bool) async {

@@ -296,7 +296,7 @@ struct Daemon: Sendable {
             settings.leavesOnStop || node.readiness.isLeaving ? .leave : .stop
         supervisor.stopping(ending == .stop ? "stopping" : "leaving the cluster")
         // Requests that come during the stop, and those of its last moment, get the grace too.
-        supervisor.extendTimeout(by: gateway.visitorDelay + grace * 4 + Self.leaveTimeout * 4)
+        supervisor.extendTimeout(by: gateway.visitorDelay + grace * 6 + Self.leaveTimeout * 4)
         await gateway.stop(StopSettings(ending, grace: grace, shortGrace: settings.streamTimeout))
         await leave(node, within: Self.leaveTimeout)
         await gateway.shutdown(grace: .zero)

@@ -70,7 +70,8 @@ package struct CallRoute: Sendable {
     private func reply(to outgoing: OutgoingCall) async throws(Problem) -> [UInt8] {
         do throws(CallError) {
             // As a change, a call to a frozen member would keep visitors out of a stopping node.
-            return try await access.openRequests.counting(.transfer) { () async throws(CallError) in
+            return try await access.openRequests.counting(.transfer, from: .programs) {
+                () async throws(CallError) in
                 try await outgoing.reply(atMost: broker.bodyLimit, by: access.node.call)
             }
         } catch .unknownMember {

@@ -17,7 +17,8 @@ package struct QueryResponder: Sendable {
     package func answer(_ body: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8]
     {
         guard let query = QueryMessage(body) else { throw .failed("the request is not a query") }
-        return try await access.openRequests.counting(.change) { () async throws(CallError) in
+        return try await access.openRequests.counting(.change, from: .members) {
+            () async throws(CallError) in
             try await broker.answer(
                 query.name,
                 of: request.caller,

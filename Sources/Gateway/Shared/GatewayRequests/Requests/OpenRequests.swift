@@ -14,6 +14,11 @@ package final class OpenRequests: Sendable {
         case transfer
     }
 
+    /// Who has brought a request, from the outside in: one may need the listeners of the next.
+    package enum Source: CaseIterable, Sendable {
+        case visitors, members, programs
+    }
+
     /// Counts one request for as long as it exists.
     package struct Ticket: ~Copyable, Sendable {
         fileprivate let requests: OpenRequests
@@ -25,17 +30,27 @@ package final class OpenRequests: Sendable {
                 requests.earlier.subtract(1, ordering: .sequentiallyConsistent)
                 return
             }
-            requests.later.withLock { $0.kinds[number] = nil }
+            requests.later.withLock { later in
+                guard let entry = later.open.removeValue(forKey: number) else { return }
+                later.longest = max(later.longest, .now - entry.start)
+            }
         }
 
         package func becomeTransfer() {
-            if let number { requests.later.withLock { $0.kinds[number] = .transfer } }
+            if let number { requests.later.withLock { $0.open[number]?.kind = .transfer } }
         }
+    }
+
+    private struct Entry: Sendable {
+        var kind: Kind
+        let source: Source
+        let start: ContinuousClock.Instant = .now
     }
 
     private struct Later: Sendable {
         var last: Int = 0
-        var kinds: [Int: Kind] = [:]
+        var open: [Int: Entry] = [:]
+        var longest: Duration = .zero
     }
 
     private let isStopping = Atomic<Bool>(false)
@@ -44,7 +59,7 @@ package final class OpenRequests: Sendable {
 
     package init() {}
 
-    package func add(_ kind: Kind) -> Ticket {
+    package func add(_ kind: Kind, from source: Source) -> Ticket {
         // Counted first: the stop either sees the request, or the request sees the stop.
         earlier.add(1, ordering: .sequentiallyConsistent)
         guard isStopping.load(ordering: .sequentiallyConsistent) else {
@@ -53,17 +68,21 @@ package final class OpenRequests: Sendable {
         defer { earlier.subtract(1, ordering: .sequentiallyConsistent) }
         let number: Int = later.withLock { later in
             later.last += 1
-            later.kinds[later.last] = kind
+            later.open[later.last] = Entry(kind: kind, source: source)
             return later.last
         }
         return Ticket(requests: self, number: number)
     }
 
     /// Counts `work` until it returns.
-    package func counting<Value, Failure>(_ kind: Kind, _ work: () async throws(Failure) -> Value)
+    package func counting<Value, Failure>(
+        _ kind: Kind,
+        from source: Source,
+        _ work: () async throws(Failure) -> Value
+    )
         async throws(Failure) -> Value
     {
-        let ticket: Ticket = add(kind)
+        let ticket: Ticket = add(kind, from: source)
         let value: Value = try await work()
         _ = consume ticket
         return value
@@ -74,15 +93,25 @@ package final class OpenRequests: Sendable {
     /// Whether a request from before the stop is open.
     package var hasEarlier: Bool { earlier.load(ordering: .sequentiallyConsistent) > 0 }
 
-    package var count: Int { earlier.load(ordering: .relaxed) + later.withLock(\.kinds.count) }
+    package var count: Int { earlier.load(ordering: .relaxed) + later.withLock(\.open.count) }
 
     /// The number of the newest request since the stop began; the first has 1.
     package var last: Int { later.withLock(\.last) }
 
-    /// Whether a request with one of these numbers is open, of this kind or of any.
-    package func hasOpen(_ kind: Kind? = nil, among numbers: some RangeExpression<Int>) -> Bool {
+    /// The time of the slowest request that has begun and ended since the stop began.
+    package var longest: Duration { later.withLock(\.longest) }
+
+    /// Whether a request with one of these numbers is open; `nil` stands for any kind or source.
+    package func hasOpen(
+        _ kind: Kind? = nil,
+        from source: Source? = nil,
+        among numbers: some RangeExpression<Int>
+    ) -> Bool {
         later.withLock { later in
-            later.kinds.contains { numbers.contains($0.key) && (kind ?? $0.value) == $0.value }
+            later.open.contains { number, entry in
+                numbers.contains(number) && (kind ?? entry.kind) == entry.kind
+                    && (source ?? entry.source) == entry.source
+            }
         }
     }
 }

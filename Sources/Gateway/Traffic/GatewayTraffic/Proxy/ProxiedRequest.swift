@@ -51,7 +51,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     ) {
         self.proxy = proxy
         self.record = record
-        ticket = proxy.access.openRequests.add(accepted.head)
+        ticket = proxy.access.openRequests.add(accepted.head, from: accepted.source)
         body = RequestBody(
             of: accepted.head,
             wanted: wanted,

@@ -52,6 +52,8 @@ package final class RequestProxy: Sendable {
         let frontend: any Frontend
         /// Bytes of the body that this node has collected, and so can give to any instance.
         var heldBytes: Int = 0
+
+        var source: OpenRequests.Source { frontend.policy == nil ? .programs : .visitors }
     }
 
     /// The field that tells the instance's node whose login a request is a step of.

@@ -142,7 +142,7 @@ final class PendingLogin: StreamedListener {
         check: @escaping Check,
         then proceed: @escaping (PasswordGate.Verdict) -> StreamedReply
     ) {
-        ticket = requests.add(.transfer)
+        ticket = requests.add(.transfer, from: .visitors)
         self.check = check
         self.proceed = proceed
     }

@@ -5,6 +5,7 @@ import GatewayCluster
 import GatewayRequests
 import HTTP1
 import Memberlist
+import Messaging
 import Reactor
 import ServiceRouting
 import Synchronization
@@ -94,6 +95,8 @@ struct Failover: ~Copyable {
     )
         -> Bool
     {
+        // The member's stop has limits of its own, so the time counts from its end.
+        if case .rejected(.busy) = failure, roster.isEnding(member) { waitingSince = nil }
         guard failure.isAbsence, body != nil, roster.isRestarting(member), beginWait(for: problem)
         else { return false }
         end()

@@ -84,7 +84,7 @@ final class HeldUpload: StreamedListener {
         self.head = head
         self.policy = policy
         self.budget = budget
-        ticket = requests.add(.transfer)
+        ticket = requests.add(.transfer, from: .visitors)
         self.whenOver = whenOver
     }
 

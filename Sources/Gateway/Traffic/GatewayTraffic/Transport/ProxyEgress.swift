@@ -118,7 +118,7 @@ final class ProxyEgress: TransportListener {
     }
 
     private func begin(_ head: RequestFrame) {
-        ticket = openRequests.add(head)
+        ticket = openRequests.add(head, from: .members)
         client = StreamEnding.Client(of: head)
         // Only a visitor's request has a host. A safe one may have gone on to another instance.
         if head.fields.contains(.host), !head.method.isIdempotent || head.length != .none {

@@ -38,8 +38,8 @@ enum StreamEnding: Equatable, Sendable {
 
 extension OpenRequests {
     /// Counts a request to an application.
-    func add(_ head: RequestFrame) -> Ticket {
-        add(head.method == .get || head.method == .head ? .transfer : .change)
+    func add(_ head: RequestFrame, from source: Source) -> Ticket {
+        add(head.method == .get || head.method == .head ? .transfer : .change, from: source)
     }
 }
 
