@@ -101,7 +101,7 @@ import Testing
         #expect(try front.ask("POST /rpc/back/echo", body: "x").status == 409)
     }
 
-    @Test func `messages and calls wait for a stopped member, and calls for its worker`() throws {
+    @Test func `messages, queries and calls wait for a stopped member and its workers`() throws {
         let (back, front) = try pair()
         try stop(back, seenBy: front)
         let message = try TestConnection(
@@ -114,7 +114,15 @@ import Testing
             request: "POST /rpc/back/work?timeout=60s",
             body: [120]
         )
+        let query = try TestConnection(
+            front.httpAddress,
+            request: "POST /queries/load?to=back&timeout=60s",
+            body: []
+        )
         let next = try back.successor()
+        let asked: Call = try next.ask("GET /queries/next?names=load&wait=60s").decoded()
+        #expect(try next.ask("POST /queries/\(asked.id)/answer", body: "low").status == 204)
+        #expect(try query.lastResponse().body.contains("low"))
         let taken: Call = try next.ask("GET /rpc/next?methods=work&wait=60s").decoded()
         #expect(try next.ask("POST /rpc/\(taken.id)/reply", body: "done").status == 204)
         #expect(try call.lastResponse().body == "done")

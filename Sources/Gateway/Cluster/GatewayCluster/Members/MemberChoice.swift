@@ -104,6 +104,9 @@ package struct MemberChoice: Equatable, Sendable {
 
     // MARK: Choosing
 
+    /// Whether a member in any state has the tags.
+    package func includes(_ member: Member) -> Bool { filter.includes(member) }
+
     /// Returns the live members that have the service and the tags, by name, this node included.
     ///
     /// Throws for a service that is unknown or has no healthy instance.

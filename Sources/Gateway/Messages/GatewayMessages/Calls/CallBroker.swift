@@ -52,19 +52,19 @@ package final class CallBroker: Sendable {
         // A later version's node would take the application's reply for this node's.
         guard !PeerMethod.isReserved(request.method) else { throw .unknownMethod }
         let start: ContinuousClock.Instant = .now
-        try await awaitWorker(for: request)
+        try await awaitWorker(of: request.method, within: request.timeout)
         let body = try await request.body.collect(upTo: bodyLimit)
         let timeout: Duration? = request.timeout.map { $0 - (.now - start) }
         return try await answer(request.method, of: request.caller, body, within: timeout)
     }
 
     /// Gives the workers of the former process time to ask again; throws if the call cannot wait.
-    private func awaitWorker(for request: CallRequest) async throws(CallError) {
+    func awaitWorker(of method: String, within timeout: Duration?) async throws(CallError) {
         guard .now < workersExpectedUntil else { return }
         // The refusal must reach the caller in time, or it cannot know that nothing was done.
-        let limit: Duration = request.timeout.map { $0 * 0.75 } ?? Startup.limit
-        await min(workersExpectedUntil, .now + limit).wait { isServed(request.method) }
-        guard isServed(request.method) || .now >= workersExpectedUntil else { throw .busy }
+        let limit: Duration = timeout.map { $0 * 0.75 } ?? Startup.limit
+        await min(workersExpectedUntil, .now + limit).wait { isServed(method) }
+        guard isServed(method) || .now >= workersExpectedUntil else { throw .busy }
     }
 
     /// Waits until an application has answered a call; cancel the task when its time is over.

@@ -20,9 +20,10 @@ package struct EventsAndQueries: NodeFeature {
     private let gossip: SerfEventSender
     private let asker: QueryAsker
     /// The queries that wait for an application.
-    private let queries = CallBroker()
+    private let queries: CallBroker
 
     package init(_ access: NodeAccess, _ feed: Feed, keys: Idempotency) {
+        queries = CallBroker(expectsWorkersUntil: access.roster.startup.end)
         self.keys = keys
         self.access = access
         self.feed = feed

@@ -72,7 +72,9 @@ struct QueryRequest: Sendable {
             guard members.allSatisfy(\.isAddressable) else {
                 throw .membersNotAlive(members.filter { !$0.isAddressable }.map(\.name))
             }
-            let chosen = Set(candidates.map { MemberName($0.name) })
+            // A member that restarts is no candidate, but the query waits for it.
+            let away: [Member] = members.filter { choice.service == nil && choice.includes($0) }
+            let chosen = Set((candidates + away).map { MemberName($0.name) })
             return members.map(\.name).filter { chosen.contains(MemberName($0)) }
         }
         return candidates.filter { $0.hasLanes || snapshot.isLocal($0) || choice.service != nil }

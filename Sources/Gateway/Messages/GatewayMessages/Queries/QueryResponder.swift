@@ -17,6 +17,8 @@ package struct QueryResponder: Sendable {
     package func answer(_ body: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8]
     {
         guard let query = QueryMessage(body) else { throw .failed("the request is not a query") }
+        // Without a worker the member is silent, also when the query cannot wait for one.
+        try? await broker.awaitWorker(of: query.name, within: request.timeout)
         return try await access.openRequests.counting(.change, from: .members) {
             () async throws(CallError) in
             try await broker.answer(
