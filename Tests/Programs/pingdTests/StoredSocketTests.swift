@@ -78,6 +78,38 @@ import Testing
         #expect(try changes(until: "END") == ["-" + Self.stored])
     }
 
+    @Test func `a restarted node without a journal waits for what it is told again`() throws {
+        let socket = try TestSocket(listeningAt: api)
+        let application = try ScriptedServer { connection, _ in
+            _ = try connection.head()
+            try connection.send("HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
+        }
+        let visit = try TestConnection(api, request: "GET /services/web/proxy/")
+        let call = try TestConnection(api, request: "POST /rpc/other/echo", body: [])
+        let other = try NodeProcess("other")
+        let before = ContinuousClock.now
+        let program = try start(
+            ["--http", api, "--service-register", "127.0.0.1/32"],
+            passing: socket
+        )
+        _ = try changes(until: "READY=1")
+        let log = try #require(program.errors.wait(for: "node is listening"))
+        let gossip = try #require(
+            log.components(separatedBy: "advertised=").last?.prefix { $0 != " " }
+        )
+        #expect(try other.ask("POST /join", body: #"{"addresses":["\#(gossip)"]}"#).status == 200)
+        // A slow machine may tell the node too late; then the whole wait must have passed.
+        #expect(try call.lastResponse().status == 200 || .now > before + .seconds(2))
+        let registration = try TestConnection(
+            api,
+            request: "PUT /services/web/instances/a",
+            fields: ["Content-Type: application/json"],
+            body: Array(#"{"address":"\#(application.url)"}"#.utf8)
+        )
+        #expect(try registration.lastResponse().status == 201)
+        #expect(try visit.lastResponse().status == 204 || .now > before + .seconds(5))
+    }
+
     @Test func `a stored socket of another address is closed, and does not become the API's`()
         throws
     {

@@ -98,7 +98,7 @@ struct Daemon: Sendable {
         parts.formerMembers = try await formerMembers(in: journal)
         parts.pingPong = configuration.pingPong
         parts.pingPong?.transcript = transcript
-        parts.startup = Startup(limit: Startup.limit)
+        parts.startup = Startup(limit: Startup.limit, missing: journal == nil ? forgotten : [])
         parts.calls = CallBroker(expectsWorkersUntil: parts.startup.end)
         let settings = configuration.nodeSettings
         let (node, core) = try await awaitingAddress {
@@ -134,6 +134,15 @@ struct Daemon: Sendable {
             await node.shutdown()
             throw StartFailure(nameLostBy: node) ?? error
         }
+    }
+
+    /// What the former process may have known, if it had no journal to keep it in.
+    private var forgotten: Set<Startup.Missing> {
+        guard sockets.isRestart else { return [] }
+        var missing: Set<Startup.Missing> = []
+        if configuration.node.join.isEmpty { missing.insert(.cluster) }
+        if !configuration.services.registrable.isEmpty { missing.insert(.registrations) }
+        return missing
     }
 
     /// Starts the listeners, and the checks of the node's services.

@@ -14,12 +14,15 @@ struct InheritedSockets: Sendable {
     let store: ListenerStore
     /// The listening sockets of socket units, which settings can name.
     let ofUnits: PassedSockets
+    /// Whether a former process has left sockets, so that this start is a restart.
+    let isRestart: Bool
     /// The names of the descriptors that were closed, because they are no listening sockets.
     private let unusable: [String]
 
     /// Takes the descriptors over, and empties the manager's store; call this once, and first.
     init(_ environment: [String: String]) {
         let passed: [PassedSockets.Socket] = PassedSockets(environment).all
+        isRestart = passed.map(\.name).contains(where: ListenerStore.isStored)
         store = ListenerStore(environment)
         store.removeFormer(named: passed.map(\.name))
         var ofUnits: [PassedSockets.Socket] = []

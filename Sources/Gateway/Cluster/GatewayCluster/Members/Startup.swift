@@ -16,16 +16,31 @@ package final class Startup: Sendable {
     /// The longest wait of an early request.
     package static let limit: Duration = .seconds(5)
 
+    /// What a node without a journal has lost with its former process, and is told again.
+    package enum Missing: Sendable {
+        /// It has no join list either, so the members must find it.
+        case cluster
+        case registrations
+    }
+
+    /// The longest wait for members that look for this node, which they do once a second.
+    private static let searchLimit: Duration = .seconds(2)
+
     package let end: ContinuousClock.Instant
     /// True if the program joins the cluster itself, after it has prepared the node.
     package let defersJoin: Bool
+    fileprivate let missing: Set<Missing>
+    /// When held requests go on.
+    fileprivate let holdEnd: ContinuousClock.Instant
     fileprivate let isPrepared: Atomic<Bool>
     fileprivate let isOver: Atomic<Bool>
 
     /// Without a `limit`, nothing waits.
-    package init(limit: Duration? = nil) {
+    package init(limit: Duration? = nil, missing: Set<Missing> = []) {
         end = .now + (limit ?? .zero)
+        holdEnd = missing.contains(.cluster) ? min(end, .now + Self.searchLimit) : end
         defersJoin = limit != nil
+        self.missing = missing
         isPrepared = Atomic(limit == nil)
         isOver = Atomic(limit == nil)
     }
@@ -39,7 +54,8 @@ extension Roster {
     /// True while early requests wait; see `Startup`.
     package var isStarting: Bool {
         guard !startup.isOver.load(ordering: .acquiring) else { return false }
-        if .now < startup.end {
+        if .now < startup.holdEnd {
+            if startup.missing.contains(.cluster), !readiness.hasJoined { return true }
             guard startup.isPrepared.load(ordering: .acquiring), isComplete else { return true }
             let catalog: ServiceCatalog = servicesSoFar
             if catalog.fetchesRecords, !catalog.hasCaughtUp { return true }
@@ -53,7 +69,7 @@ extension Roster {
         if needsMembers: @escaping @Sendable (RouteGroup?, _ path: String) -> Bool
     ) -> RequestHold {
         RequestHold(topic: topic) { [self] group, path in
-            isStarting && needsMembers(group, path) ? startup.end - .now : nil
+            isStarting && needsMembers(group, path) ? startup.holdEnd - .now : nil
         }
     }
 
@@ -78,6 +94,9 @@ extension Roster {
     package func expectsInstance(of service: ServiceName) -> Bool {
         guard !isStarting else { return true }
         let catalog: ServiceCatalog = servicesSoFar
+        if startup.missing.contains(.registrations), .now < startup.end, catalog[service] == nil {
+            return true
+        }
         let hidden: [String] = catalog.behind.filter { $0.known.mayHide(service) }
             .map(\.member.name)
         let away: [ServiceInstance] = (catalog[service]?.instances ?? []).filter { instance in
