@@ -2747,7 +2747,7 @@ paths:
                 type: about:blank
                 title: Too Many Requests
                 status: 429
-                detail: '"node2" has too many calls; nothing was done.'
+                detail: '"node2" has too many calls, or is restarting; nothing was done.'
                 code: busy
                 retryable: true
         '502':

@@ -23,7 +23,7 @@ extension Problem {
             let detail = "\"\(member)\" could not be reached; nothing was done."
             return Problem(.badGateway, "unreachable", detail, retry: .possible)
         case .busy:
-            let detail = "\"\(member)\" has too many calls; nothing was done."
+            let detail = "\"\(member)\" has too many calls, or is restarting; nothing was done."
             return Problem(.tooManyRequests, "busy", detail, retry: .afterOneSecond)
         case .unknownMethod:
             let detail =
