@@ -161,7 +161,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             dependencies: [
                 "GatewayCluster", "GatewayRequests", "Counting", "Determinism", "GatewayAPI",
                 "HTTP1", "HTTPServer", "JSONText", "JobQueue", "Journal", "Memberlist", "Reactor",
-                "TextForms", "WireSecurity", deque, logging,
+                "Messaging", "TextForms", "WireSecurity", deque, logging,
             ]
         ),
         .target(

@@ -146,6 +146,16 @@ import Testing
         #expect(cluster.count(at: 1)?.onOneDisk == 0)
     }
 
+    @Test(arguments: [false, true])
+    func `a sign of an absent holder holds the queue, unless that holder ends`(isEnding: Bool) {
+        let cluster = Holders(2)
+        cluster.add(cluster.jobs(1))
+        cluster.members[cluster.ranked[0]]?.isEnding = isEnding
+        cluster.kill(cluster.ranked[0])
+        cluster.step(cluster.ranked[1], .sighting(of: cluster.ranked[0]))
+        #expect(cluster.leased(cluster.wait(at: 1))?.count == (isEnding ? 1 : nil))
+    }
+
     @Test(arguments: [0, 1])
     func `a holder that has restarted counts as a second disk only once it has said so`(wiped: Int)
     {

@@ -4,6 +4,7 @@ import Determinism
 import GatewayCluster
 import JobQueue
 import Memberlist
+import Messaging
 import Synchronization
 
 /// Reads from the members' tags who holds queues, once for each version of the roster.
@@ -84,6 +85,8 @@ final class HolderDirectory: Sendable {
                 form: form
             )
             members[member.name]?.isRetired = isRetired
+            members[member.name]?.isEnding =
+                !isServing && MemberEnding(announcedIn: member.metadata) != nil
             // A node that ends with jobs says so before it leaves, which one that died could not.
             if tag.holderState == .stopped || roster.hasDied(member) {
                 state.view.absentSince[member.name] = former.view.absentSince[member.name] ?? .now

@@ -96,9 +96,10 @@ package struct JobExchange: Sendable {
         return true
     }
 
-    /// Notes a request or a call of a member.
+    /// Notes a request or a call of a member; one that ends is no sign that this one was cut off.
     mutating func sight(_ member: String, at now: Instant) {
-        if !members.answers(member) { replica.returns.sight(member, at: now) }
+        guard !members.answers(member), members.members[member]?.isEnding != true else { return }
+        replica.returns.sight(member, at: now)
     }
 
     /// Notes that a client's node has passed this member over.

@@ -19,6 +19,8 @@ package struct QueueMember: Equatable, Sendable {
     package var form: JobForm
     /// Whether a member that is away is not expected back: it was forgotten, or drained.
     package var isRetired: Bool = false
+    /// Whether a member is away because its process ends, which may still hand over and lease.
+    package var isEnding: Bool = false
 
     package init(_ holderState: HolderState, run: UInt64, form: JobForm = .second) {
         self.form = form
