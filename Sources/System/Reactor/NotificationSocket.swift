@@ -18,7 +18,7 @@ package struct NotificationSocket: Sendable {
 
     /// Sends one datagram, and drops it if the manager does not read for a second.
     ///
-    /// - `passed`: a descriptor of which the manager gets a copy.
+    /// - `passed`: a descriptor to send with the datagram.
     /// - Returns: whether the datagram was sent.
     @discardableResult
     package func notify(_ lines: [String], passing passed: Int32? = nil) -> Bool {
