@@ -85,8 +85,7 @@ final class HolderDirectory: Sendable {
                 form: form
             )
             members[member.name]?.isRetired = isRetired
-            members[member.name]?.isEnding =
-                !isServing && MemberEnding(announcedIn: member.metadata) != nil
+            members[member.name]?.isEnding = MemberEnding(announcedIn: member.metadata) != nil
             // A node that ends with jobs says so before it leaves, which one that died could not.
             if tag.holderState == .stopped || roster.hasDied(member) {
                 state.view.absentSince[member.name] = former.view.absentSince[member.name] ?? .now

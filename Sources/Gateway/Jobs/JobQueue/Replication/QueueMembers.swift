@@ -19,7 +19,7 @@ package struct QueueMember: Equatable, Sendable {
     package var form: JobForm
     /// Whether a member that is away is not expected back: it was forgotten, or drained.
     package var isRetired: Bool = false
-    /// Whether a member is away because its process ends, which may still hand over and lease.
+    /// Whether the member has announced its end; it then refuses copies, but still makes calls.
     package var isEnding: Bool = false
 
     package init(_ holderState: HolderState, run: UInt64, form: JobForm = .second) {
