@@ -69,11 +69,14 @@ struct NodeStop {
         let end: ContinuousClock.Instant = .now + (hasLeft ? .zero : settings.grace)
         await finishOpenRequests(until: end)
         await announcement
+        var isIdle: Bool = false
         if !hasLeft {
             if settings.ending == .leave { await node.queues.leave(within: settings.shortGrace) }
             await node.queues.stepDown()
-            await pauseUntilIdle(until: end)
+            isIdle = await pauseUntilIdle(until: end)
         }
+        // A connection from before the pause may bring a request at any moment; it gets its time.
+        let firstNew: Int = isIdle ? 0 : open.last + 1
         if .now >= end, case let count = open.count, count > 0 {
             core.logger.warning(
                 "requests are still open after --shutdown-timeout",
@@ -81,7 +84,7 @@ struct NodeStop {
             )
         }
         if settings.ending == .stop { await finishMessages() }
-        await closeListeners(grace: hasLeft ? .zero : settings.shortGrace)
+        await closeListeners(grace: hasLeft ? .zero : settings.shortGrace, finishing: firstNew...)
         await node.eventsAndQueries.finish()
         await node.access.node.finishCalls(within: Self.flushTime)
         await node.queues.retire()
@@ -123,10 +126,11 @@ struct NodeStop {
 
     // MARK: Pausing
 
-    private func pauseUntilIdle(until end: ContinuousClock.Instant) async {
+    /// Returns false if a request has used up its time.
+    private func pauseUntilIdle(until end: ContinuousClock.Instant) async -> Bool {
         var limit: Duration = min(Self.firstPause, grace)
         while .now < end {
-            if await pause(atMost: limit) { return }
+            if await pause(atMost: limit) { return true }
             let last: Int = open.last
             for source in Source.allCases { await pause(source, false) }
             await end.wait { !open.hasOpen(among: ...last) }
@@ -135,7 +139,9 @@ struct NodeStop {
         // What is open after this pause is cut. Slow requests that keep coming get the time that
         // their like has needed; a lone download gets no more than before.
         limit = min(grace, max(Self.firstPause, open.longest * 1.25))
-        for source in Source.allCases { await pause(source, atMost: limit) }
+        var isIdle: Bool = true
+        for source in Source.allCases where await !pause(source, atMost: limit) { isIdle = false }
+        return isIdle
     }
 
     /// Pauses one source after the other; returns false as soon as a request does not end in time.
@@ -145,7 +151,6 @@ struct NodeStop {
     }
 
     /// Returns whether the source's requests have ended; `limit` is for its transfers.
-    @discardableResult
     private func pause(_ source: Source, atMost limit: Duration) async -> Bool {
         await pause(source, true)
         let start: ContinuousClock.Instant = .now
@@ -180,11 +185,15 @@ struct NodeStop {
     }
 
     /// `apiGrace` is for the requests that the node itself answers.
-    private func closeListeners(grace apiGrace: Duration) async {
+    ///
+    /// Of the others, those with one of the `numbers` are finished.
+    private func closeListeners(grace apiGrace: Duration, finishing numbers: PartialRangeFrom<Int>)
+        async
+    {
         let start: ContinuousClock.Instant = .now
         let transfersEnd: ContinuousClock.Instant = start + min(Self.firstPause, grace)
-        let isFinished: @Sendable () -> Bool = { [open, first = open.last + 1] in
-            !open.hasOpen(.now < transfersEnd ? nil : .change, among: first...)
+        let isFinished: @Sendable () -> Bool = { [open] in
+            !open.hasOpen(.now < transfersEnd ? nil : .change, among: numbers)
         }
         let all: [Server] = servers { _ in true }
         if settings.ending == .leave { core.sockets.releaseAll() }
