@@ -30,6 +30,20 @@ struct WriterTests {
         func release() { open.signal() }
     }
 
+    @Test func `a journal whose queue is never empty still answers a check`() throws {
+        let (journal, isChecked) = (try folder.open(), Watched(false))
+        @Sendable func keepBusy() {
+            journal.perform(.members(limit: 1)) { _ in
+                if !isChecked.value { keepBusy() }
+            }
+        }
+        TestScope.atEnd { isChecked.update { $0 = true } }
+        keepBusy()
+        try eventually("the journal to be busy") { journal.statistics.commands > 0 }
+        journal.check { _ in isChecked.update { $0 = true } }
+        try eventually("the check's answer") { isChecked.value }
+    }
+
     /// Answers as they come.
     private final class Answers: Sendable {
         private let results = Mutex<[Result<UInt64, JournalError>]>([])

@@ -89,10 +89,18 @@ package final class JournalStore: Sendable {
             guard try queue.add(QueuedOperation(operation, at: clock(), completion)) else {
                 return
             }
-            remote.post { loop in (loop.resident as? Writer)?.work() }
+            remote.post { Self.work(on: $0) }
         } catch {
             completion(.failure(error))
         }
+    }
+
+    /// Carries out the queue, and gives the loop a turn before it takes what has come meanwhile.
+    ///
+    /// Under load the queue is never empty. Without a turn, `check` would get no answer, and a busy
+    /// disk would be reported as one that hangs.
+    private static func work(on loop: EventLoop) {
+        if (loop.resident as? Writer)?.work() == true { loop.remote.post { work(on: $0) } }
     }
 
     /// Queues an operation, and waits for its answer.
@@ -112,7 +120,7 @@ package final class JournalStore: Sendable {
 
     /// Finds out whether the journal can store messages, on its thread.
     ///
-    /// Calls `completion` with the error if not.
+    /// Calls `completion` with the error if not, after all operations that were queued before.
     package func check(_ completion: @escaping @Sendable (JournalError?) -> Void) {
         let isPosted = remote.post { loop in
             do throws(JournalError) {

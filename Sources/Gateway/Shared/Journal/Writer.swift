@@ -34,14 +34,22 @@ final class Writer {
         publish()
     }
 
-    /// Carries out all operations of the queue.
-    func work() {
-        while case let batch = queue.takeBatch(), !batch.isEmpty { perform(batch) }
+    /// Carries out the operations that are in the queue now; returns false if it has found none.
+    @discardableResult
+    func work() -> Bool {
+        var left: Int = queue.count
+        repeat {
+            let batch: [QueuedOperation] = queue.takeBatch()
+            guard !batch.isEmpty else { return false }
+            perform(batch)
+            left -= batch.count
+        } while left > 0
+        return true
     }
 
     /// Carries out all operations of the queue, and closes the file.
     func close() {
-        work()
+        while work() {}
         saveClock()
         // Moves the log into the database; if that fails, the next start does it.
         file.connection.close()
@@ -147,6 +155,7 @@ final class Writer {
 
     /// Throws if no message could be stored now; after a failure it tries a write.
     func check() throws(JournalError) {
+        work()
         if let trouble, !trouble.canGoOn { throw trouble }
         try requirePlace()
         guard makeRoom(for: 0) >= 0 else { throw .diskFull(file: file.path) }
