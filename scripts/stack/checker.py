@@ -244,11 +244,9 @@ def false_statuses(seen: Observations) -> Iterator[str]:
         if delay > allowed:
             yield f"{status.host} was well at {status.begin:.2f}, {delay:.0f} s into a fault"
     for one in seen.statuses:
-        # A node answers a moment before its first join ends, and says so.
-        excused = [f"not-joined: {one.host} has just started"]
         # 0.5.0 takes its disk for failing while it reads a backlog after a change of the holders.
-        excused += [f"journal-failing: {host} " for host, time in seen.upgrades.items()
-                    if one.begin < time]
+        excused = [f"journal-failing: {host} " for host, time in seen.upgrades.items()
+                   if one.begin < time]
         if all(any(words in text for words in excused)
                or any(stop.excuses_warning(text, one.end) for stop in seen.released_stops)
                for text in one.findings):

@@ -151,7 +151,7 @@ import Testing
             let statusBefore = try served.ask("GET /readyz").status
             #expect(statusBefore == 503)
             let status: StatusBody = try served.ask("GET /status").decoded()
-            #expect(!status.ok && status.findings.map(\.code) == ["not-joined"])
+            #expect(status.verdict == "unknown" && status.findings.map(\.code) == ["not-joined"])
             Self.join(served.node, finding: ["db", "web"])
             let statusAfter = try served.ask("GET /readyz").status
             #expect(statusAfter == 200)

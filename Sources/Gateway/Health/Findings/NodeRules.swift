@@ -123,10 +123,10 @@ enum NodeRules {
     private static func searching(_ node: NodeFacts) -> FindingBody {
         FindingBody(
             .notJoined,
+            as: .note,
             of: node.name,
             "\(node.name) has just started, and is still looking for the members of its cluster.",
-            advice: "Ask again in a few seconds.",
-            evidence: []
+            advice: "Ask again in a few seconds."
         )
     }
 
