@@ -130,9 +130,9 @@ struct NodeStop {
     private func pauseUntilIdle(until end: ContinuousClock.Instant) async -> Bool {
         var limit: Duration = min(Self.firstPause, grace)
         while .now < end {
-            if await pause(atMost: limit) { return true }
+            if await drainAll(atMost: limit) { return true }
             let last: Int = open.last
-            for source in Source.allCases { await pause(source, false) }
+            for source in Source.allCases { await setPaused(false, source) }
             await end.wait { !open.hasOpen(among: ...last) }
             limit *= 2
         }
@@ -140,19 +140,19 @@ struct NodeStop {
         // their like has needed; a lone download gets no more than before.
         limit = min(grace, max(Self.firstPause, open.longest * 1.25))
         var isIdle: Bool = true
-        for source in Source.allCases where await !pause(source, atMost: limit) { isIdle = false }
+        for source in Source.allCases where await !drain(source, atMost: limit) { isIdle = false }
         return isIdle
     }
 
     /// Pauses one source after the other; returns false as soon as a request does not end in time.
-    private func pause(atMost limit: Duration) async -> Bool {
-        for source in Source.allCases where await !pause(source, atMost: limit) { return false }
+    private func drainAll(atMost limit: Duration) async -> Bool {
+        for source in Source.allCases where await !drain(source, atMost: limit) { return false }
         return true
     }
 
-    /// Returns whether the source's requests have ended; `limit` is for its transfers.
-    private func pause(_ source: Source, atMost limit: Duration) async -> Bool {
-        await pause(source, true)
+    /// Pauses a source, and returns whether its requests have ended; `limit` is for its transfers.
+    private func drain(_ source: Source, atMost limit: Duration) async -> Bool {
+        await setPaused(true, source)
         let start: ContinuousClock.Instant = .now
         // A change may wait for a program's next request, so it must not keep programs out.
         if source != .programs {
@@ -162,7 +162,7 @@ struct NodeStop {
         return !open.hasOpen(from: source, among: 0...)
     }
 
-    private func pause(_ source: Source, _ isPaused: Bool) async {
+    private func setPaused(_ isPaused: Bool, _ source: Source) async {
         switch source {
         case .members:
             await node.access.node.refuseCalls(isPaused ? settings.ending : nil)
