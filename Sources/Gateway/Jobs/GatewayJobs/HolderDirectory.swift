@@ -28,7 +28,7 @@ final class HolderDirectory: Sendable {
         var version: UInt64?
         var view = View()
         /// Each member's metadata, so that only changed metadata is read again.
-        var tags: [String: (metadata: [UInt8], tag: JobTag?)] = [:]
+        var tags: [String: (metadata: [UInt8], tag: JobTag?, isEnding: Bool)] = [:]
     }
 
     private let roster: Roster
@@ -62,11 +62,15 @@ final class HolderDirectory: Sendable {
         var state = State(version: snapshot.version)
         var members: [String: QueueMember] = [:]
         for member in snapshot.members {
-            let known = former.tags[member.name]
-            var tag =
-                known?.metadata == member.metadata
-                ? known?.tag : JobTag(inMetadata: member.metadata)
-            state.tags[member.name] = (member.metadata, tag)
+            let bytes: [UInt8] = member.metadata
+            let parsed =
+                former.tags[member.name].flatMap { $0.metadata == bytes ? $0 : nil }
+                ?? (
+                    metadata: bytes, tag: JobTag(inMetadata: bytes),
+                    isEnding: MemberEnding(announcedIn: bytes) != nil
+                )
+            state.tags[member.name] = parsed
+            var tag: JobTag? = parsed.tag
             if tag == nil, snapshot.isLocal(member) {
                 tag = ownRun.map { JobTag(.draining, run: $0) }
             }
@@ -85,7 +89,7 @@ final class HolderDirectory: Sendable {
                 form: form
             )
             members[member.name]?.isRetired = isRetired
-            members[member.name]?.isEnding = MemberEnding(announcedIn: member.metadata) != nil
+            members[member.name]?.isEnding = parsed.isEnding
             // A node that ends with jobs says so before it leaves, which one that died could not.
             if tag.holderState == .stopped || roster.hasDied(member) {
                 state.view.absentSince[member.name] = former.view.absentSince[member.name] ?? .now
