@@ -4744,7 +4744,7 @@ components:
             code: no-journal
             retryable: false
     HolderOutdated:
-      description: '`holder-outdated`: the `members` have pingd 0.5.0, which cannot do this. Nothing was done.'
+      description: '`holder-outdated`: the `members` have an earlier pingd, which cannot do this. Nothing was done.'
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -6526,6 +6526,7 @@ components:
         attempts: { $ref: '#/components/schemas/JobAttempts' }
         backoff: { type: string }
         sqsWait: { type: string, description: How long a poll through SQS waits that names no time. }
+        maxWait: { type: string, description: How long a due job may wait before that is a fault. }
         paused: { type: boolean, description: Whether workers get no jobs. }
         copies: { type: integer, minimum: 1, maximum: 2, description: 'After a change, the disks that have it.' }
     QueueSettingsChange:
@@ -6539,6 +6540,7 @@ components:
         attempts: { type: [integer, 'null'], minimum: 1, maximum: 10000 }
         backoff: { type: [string, 'null'] }
         sqsWait: { type: [string, 'null'], description: From `0s` to `20s`. }
+        maxWait: { type: [string, 'null'], description: From `1s` to `365d`. }
         paused: { type: [boolean, 'null'] }
     JobFailureReport:
       type: object

@@ -44,6 +44,20 @@ import Testing
         #expect(findings == (code.map { ["warning \($0)"] } ?? []))
     }
 
+    @Test(arguments: [0, 1])
+    func `a queue with maxWait is well until a job has waited for that long`(workers: Int) {
+        func judged(after seconds: Int) -> Assessment {
+            assess { queue, _ in
+                (queue.oldestSeconds, queue.workers) = (seconds, workers)
+                queue.settings = QueueSettingsBody(paused: false)
+                queue.settings?.maxWait = "25h"
+            }
+        }
+        #expect(judged(after: 89_999).verdict == .well)
+        #expect(judged(after: 90_000).verdict == .wrong)
+        #expect(judged(after: 90_000).findings[0].advice.contains("purge") == (workers == 0))
+    }
+
     @Test func `without the first holder's answer, the workers are not known`() {
         let assessment = assess { queue, facts in
             (queue.oldestSeconds, queue.workers, queue.limitBytes) = (600, 0, nil)

@@ -95,7 +95,7 @@ final class Holders {
         {
             switch output {
             case .reply(let reply, let ticket):
-                replies[ticket] = QueueReply.read(reply.bytes(in: .second))
+                replies[ticket] = QueueReply.read(reply.bytes(in: .third))
             case .answer(let reply, _): answer = JobSyncReply.read(reply.bytes)
             case .call(let call, let member): deliver(call, from: name, to: member)
             case .damage(let id, _): damaged.append(id)

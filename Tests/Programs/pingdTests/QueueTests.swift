@@ -306,6 +306,23 @@ extension NodeProcess {
         #expect(try change(#"{"attempts":4}"#).lease == nil)
     }
 
+    @Test func `maxWait outlasts its first holder, and a wait that is not positive is refused`()
+        throws
+    {
+        let cluster = try Cluster(holders: 2)
+        func change(_ value: String) throws -> TestResponse {
+            try cluster.front.ask("PATCH /queues/q/settings", body: #"{"maxWait":\#(value)}"#)
+        }
+        #expect(try change(#""2h""#).decoded(QueueSettingsBody.self).copies == 2)
+        for value in [#""0s""#, #""-1h""#, #""soon""#, "5", #""366d""#] {
+            #expect(try change(value).status == 400, "\(value)")
+        }
+        try cluster.holder(0).program.kill()
+        let kept: QueueSettingsBody = try cluster.front.ask("GET /queues/q/settings").decoded()
+        #expect(kept.maxWait == "2h")
+        #expect(try change("null").decoded(QueueSettingsBody.self).maxWait == nil)
+    }
+
     @Test func `a payload that is damaged on the first holder's disk is fetched from the second`()
         throws
     {

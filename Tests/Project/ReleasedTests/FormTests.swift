@@ -54,7 +54,7 @@ import Testing
 
     @Test func `the tags of jobs and findings are written and read as they were released`() throws {
         let jobs = [JobTag.HolderState.holding, .draining, .stopped]
-            .map { JobTag($0, run: 1_798_370_963_000, isEarlier: true) }
+            .map { JobTag($0, run: 1_798_370_963_000, release: .fifth) }
         let findings =
             [FindingTag.Level.unknown, .warning, .error]
             .map { FindingTag.found($0, digest: 123_456) } + [.nothing]
@@ -71,10 +71,14 @@ import Testing
         throws
     {
         let jobs = [JobTag.HolderState.holding, .draining, .stopped]
-            .map { JobTag($0, run: 1_798_370_963_000) }
-        let idle = try #require(MemberTags.value(ofStops: [("api", 1_798_370_963), ("db", 1)]))
+            .map { JobTag($0, run: 1_798_370_963_000, release: .sixth) }
+        let stops = ["api": ServiceLoss(at: 1_798_370_963), "db": ServiceLoss(at: 1)]
+        let idle = try #require(ServiceLoss.tag(of: stops))
         let endings: [MemberEnding] = [.stop, .leave]
         #expect(jobs.map { JobTag($0.value) } == jobs)
+        // 0.6.0 reads the run of a later release, whose tag is no longer.
+        let later = JobTag(.holding, run: 1_798_370_963_000)
+        #expect(later.value.lowercased() == jobs[0].value && JobTag(later.value) == later)
         #expect(
             MemberTags(["pingd.idle": idle]).stoppedServices == ["api": 1_798_370_963, "db": 1]
         )

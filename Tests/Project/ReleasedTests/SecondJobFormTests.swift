@@ -84,6 +84,20 @@ import Testing
         try Released.expectKept("methods/queue-replies.txt", in: bytes.map(\.escaped))
     }
 
+    @Test
+    func
+        `only the third form has maxWait, so that an earlier release reads the rest`()
+    {
+        var later = settings
+        later.maxWait = .seconds(60)
+        let reply = QueueReply.settings(later, copies: 2)
+        #expect(
+            reply.bytes(in: .second) == QueueReply.settings(settings, copies: 2).bytes(in: .second)
+        )
+        #expect(QueueReply.read(reply.bytes(in: .third)) == reply)
+        #expect(QueueRequest(.settings(.init(later, revision: 1)), in: "q").leastForm == .third)
+    }
+
     @Test func `holders exchange jobs and settings in the bytes that were released`() throws {
         let stored = StoredSettings(settings, revision: 8)
         let id = JobIDs.settings(of: "q")
@@ -96,13 +110,15 @@ import Testing
             entries: [.init(job: job, content: content)],
             primaries: ["one": 3],
             peerState: state,
-            questions: [.init(queue: "q", key: 7)]
+            questions: [.init(queue: "q", key: 7)],
+            form: .second
         )
         let reply = JobSyncReply(
             run: 2,
             answers: [.stored, .lacking, .newer(ofSettings)],
             peerState: state,
-            knowledge: [.init(settings: stored, jobsOfKey: 6)]
+            knowledge: [.init(settings: stored, jobsOfKey: 6)],
+            form: .second
         )
         #expect(JobSyncCall.read(call.bytes) == call && JobSyncReply.read(reply.bytes) == reply)
         try Released.expectKept(

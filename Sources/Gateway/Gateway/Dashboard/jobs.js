@@ -137,7 +137,7 @@ const jobPanel = (() => {
       chip.setAttribute("aria-pressed", name === state);
       chip.hidden = name === "damaged" && name !== state && !queue.damaged;
     }
-    const settings = ["lease", "delay", "ttl", "attempts", "backoff"]
+    const settings = ["lease", "delay", "ttl", "attempts", "backoff", "maxWait"]
       .filter(name => queue.settings?.[name] !== undefined)
       .map(name => `${name} ${shown(queue.settings[name], 20)}`);
     put($("jobs-settings"), settings.length > 0 ? `Settings: ${settings.join(", ")}.`

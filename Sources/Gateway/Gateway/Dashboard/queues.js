@@ -6,13 +6,17 @@ const queues = (() => {
 
   const isPaused = queue => queue.settings?.paused === true;
 
+  /* The setting maxWait in seconds; undefined without it. */
+  const maxWaitOf = queue => queue.settings?.maxWait?.match(/[\d.]+[a-z]+/g)?.reduce((sum, part) =>
+    sum + parseFloat(part) * ({ d: 86400, h: 3600, m: 60, s: 1 }[part.match(/[a-z]+/)] ?? 0.001), 0);
+
   /* The faults of a queue, by the figure that shows each; the limits are those of the findings. */
   const faultsOf = queue => {
     const age = queue.limitBytes === undefined || isPaused(queue) ? 0 : queue.oldestSeconds ?? 0;
     const hasWorkers = queue.workers > 0 || queue.running > 0;
     return Object.fromEntries([
-      ["Workers", "no worker", !hasWorkers && age >= 60],
-      ["Oldest", "behind", hasWorkers && age >= 900],
+      ["Workers", "no worker", !hasWorkers && age >= (maxWaitOf(queue) ?? 60)],
+      ["Oldest", "behind", hasWorkers && age >= (maxWaitOf(queue) ?? 900)],
       ["Size", "nearly full", queue.bytes > 0.8 * queue.limitBytes],
       ["On one disk", "one disk", queue.onOneDisk > 0],
       ["Delayed", "jobs keep failing", queue.failing > 0],

@@ -71,11 +71,12 @@ struct QueueRules {
 
     // MARK: Work
 
-    /// The queues whose first job has waited for that long, the longest wait first.
+    /// The queues whose first job has waited for that long or for `maxWait`, the longest first.
     private func waiting(for seconds: Int, hasWorkers: Bool) -> [QueueBody] {
         facts.queues.filter { queue in
             // After a takeover, the new holder knows a lease before it knows the worker.
-            queue.limitBytes != nil && !queue.isPaused && queue.oldestSeconds ?? 0 >= seconds
+            queue.limitBytes != nil && !queue.isPaused
+                && queue.oldestSeconds ?? 0 >= queue.maxWaitSeconds ?? seconds
                 && (queue.workers > 0 || queue.running > 0) == hasWorkers
         }
         .sorted { $0.oldestSeconds ?? 0 > $1.oldestSeconds ?? 0 }
@@ -87,7 +88,11 @@ struct QueueRules {
                 .queueWithoutWorker,
                 about: queue.name,
                 "The queue \(queue.name) has no worker, and \(Self.backlog(of: queue)).",
-                advice: "Start a worker: pingctl consume --queue \(queue.name) -- COMMAND."
+                advice: "Start a worker: pingctl consume --queue \(queue.name) -- COMMAND. If a "
+                    + "timer starts one, allow a longer wait: pingctl queues settings "
+                    + "\(queue.name) --max-wait DURATION. If the jobs are no longer needed, delete "
+                    + "them: pingctl queues purge \(queue.name).",
+                evidence: queue.settings?.maxWait.map { ["Its setting maxWait is \($0)."] } ?? []
             )
         }
     }

@@ -82,7 +82,12 @@ final class HolderDirectory: Sendable {
             let isServing = member.isPresent && tag.holderState != .stopped
             let holderState: QueueMember.HolderState =
                 tag.holderState == .holding ? .holding : .draining
-            let form: JobForm = tag.isEarlier ? .first : .second
+            let form: JobForm =
+                switch tag.release {
+                case .fifth: .first
+                case .sixth: .second
+                case .later: .third
+                }
             members[member.name] = QueueMember(
                 isServing ? holderState : .away,
                 run: tag.run,

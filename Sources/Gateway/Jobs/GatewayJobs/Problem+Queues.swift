@@ -44,8 +44,8 @@ extension Problem {
 
     static func holderOutdated(_ members: [String]) -> Problem {
         let detail: String =
-            "Nothing was done, because pingd 0.5.0 at \(list(members)) cannot do this; upgrade "
-            + "every node with --data-dir, or forget those that are gone."
+            "Nothing was done, because the earlier pingd at \(list(members)) cannot do this; "
+            + "upgrade every node with --data-dir, or forget those that are gone."
         return Problem(.conflict, "holder-outdated", detail).with(\.members, members)
     }
 

@@ -44,15 +44,21 @@ struct QueueCensus: Sendable {
         -> [String: QueueReply]
     {
         let view: QueueMembers? = client.directory.view?.members
-        @Sendable func replies(in form: JobForm) async -> [String: CallResult] {
-            guard form == .second || !request.needsSecondForm else { return [:] }
-            let body: [UInt8] = request.bytes(in: form)
-            let asked: [String] = members.filter { view?.form(of: $0) ?? .second == form }
+        let byForm = Dictionary(grouping: members) { view?.form(of: $0) ?? .second }
+        var replies: [String: CallResult] = [:]
+        await FanOut.ask(byForm.filter { $0.key >= request.leastForm }) { [client] form, asked in
             // A call to this node itself works too, and so has the same time limit.
-            return await client.access.callEach(.queue, of: asked, body: body, within: timeout)
+            await client.access.callEach(
+                .queue,
+                of: asked,
+                body: request.bytes(in: form),
+                within: timeout
+            )
+        } take: { _, results in
+            replies.merge(results) { reply, _ in reply }
         }
-        async let earlier = replies(in: .first)
-        return await replies(in: .second).merging(earlier) { reply, _ in reply }
+        return
+            replies
             .compactMapValues { (try? $0.get()).flatMap(QueueReply.read) }
             .filter { $1 != .later && $1 != .failed }
     }

@@ -37,9 +37,9 @@ package final class QueueClient: Sendable {
         return view
     }
 
-    /// Refuses what a member of 0.5.0 would lose if it became a holder.
-    func requireUpgrade() throws(Problem) {
-        let earlier: [String] = try view().members.earlier
+    /// Refuses what a member of an earlier release would lose if it became a holder.
+    func requireUpgrade(to form: JobForm = .second) throws(Problem) {
+        let earlier: [String] = try view().members.earlier(than: form)
         guard earlier.isEmpty else { throw .holderOutdated(earlier) }
     }
 
@@ -251,7 +251,7 @@ extension QueueMembers {
 
     /// Refuses a request that the member cannot read, because it has 0.5.0.
     fileprivate func check(_ request: QueueRequest, for member: String) throws(Problem) {
-        if form(of: member) == .first, request.needsSecondForm { throw .holderOutdated([member]) }
+        if form(of: member) < request.leastForm { throw .holderOutdated([member]) }
     }
 }
 

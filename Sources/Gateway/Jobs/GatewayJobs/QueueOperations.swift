@@ -31,7 +31,7 @@ extension QueueClient {
         let ids: [Job.ID] = Self.ids(of: jobs, in: queue, key: key)
         for index in jobs.indices { jobs[index].id = ids[index] }
         let adding = QueueRequest(.add(jobs, minCopies: minCopies), in: queue)
-        if adding.needsSecondForm { try requireUpgrade() }
+        if adding.leastForm > .first { try requireUpgrade(to: adding.leastForm) }
         switch try await ask(adding) {
         case (.added(let copies, let isRepeated), let member):
             guard copies >= minCopies else { throw .copyMissing(at: member, hasKey: key != nil) }
@@ -69,7 +69,9 @@ extension QueueClient {
     package func settings(of queue: String, after change: SettingsChange? = nil)
         async throws(Problem) -> (values: QueueSettings?, copies: Int)
     {
-        if change != nil { try requireUpgrade() }
+        if change != nil {
+            try requireUpgrade(to: QueueRequest(.settings(change), in: queue).leastForm)
+        }
         var change: SettingsChange? = change
         for _ in 0..<Self.revisionAttempts {
             switch try await ask(QueueRequest(.settings(change), in: queue)) {

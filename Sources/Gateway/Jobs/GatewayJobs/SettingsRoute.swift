@@ -73,6 +73,13 @@ struct SettingsRoute: Sendable {
                     in: .zero ... .seconds(20),
                     example: "20s"
                 )
+            case .maxWait:
+                values.maxWait = try .read(
+                    (try? value.string()) ?? "",
+                    field: name,
+                    in: .seconds(1) ... .seconds(365 * 86_400),
+                    example: "1h"
+                )
             case .delay, .ttl, .backoff:
                 try values.defaults.set(name, to: (try? value.string()) ?? "")
             }
@@ -92,5 +99,6 @@ extension QueueSettingsBody {
         attempts = settings.defaults.attempts
         backoff = settings.defaults.backoff?.text
         sqsWait = settings.sqsWait?.text
+        maxWait = settings.maxWait?.text
     }
 }

@@ -113,6 +113,7 @@ package struct QueueSettingsBody: APIBody {
     package var attempts: Int?
     package var backoff: String?
     package var sqsWait: String?
+    package var maxWait: String?
     package var paused: Bool
     /// After a change, the disks that have it: 1 or 2.
     package var copies: Int?

@@ -56,6 +56,10 @@ package struct QueueBody: APIBody {
     package init(name: String) { self.name = name }
 
     package var isPaused: Bool { settings?.paused == true }
+    /// How long the operator lets a due job wait, in seconds.
+    package var maxWaitSeconds: Int? {
+        settings?.maxWait.flatMap { Duration(unlimited: $0) }.map { Int($0.components.seconds) }
+    }
 }
 
 /// The answer to `GET /queues`: the queues that have jobs, workers or settings, sorted by name.

@@ -7,6 +7,10 @@ import GatewayAPI
 struct QueueSettingsCommand: NodeCommand {
     enum Name: String, CaseIterable, ExpressibleByArgument {
         case lease, delay, ttl, attempts, backoff
+        case maxWait = "max-wait"
+
+        /// The name in the API.
+        var field: String { self == .maxWait ? "maxWait" : rawValue }
     }
 
     static let configuration = CommandConfiguration(
@@ -20,6 +24,7 @@ struct QueueSettingsCommand: NodeCommand {
             EXAMPLES
               pingctl queues settings orders
               pingctl queues settings orders --attempts 5 --backoff 1m --lease 5m
+              pingctl queues settings reports --max-wait 25h
               pingctl queues settings orders --unset attempts
             """
     )
@@ -68,6 +73,15 @@ struct QueueSettingsCommand: NodeCommand {
     )
     var backoff: Duration?
 
+    @Option(
+        help: ArgumentHelp(
+            "How long a due job may wait without an alarm, 1s to 365d; for a worker on a timer.",
+            valueName: "duration"
+        ),
+        transform: DurationText.upToAYear
+    )
+    var maxWait: Duration?
+
     @Option(help: ArgumentHelp("Remove this setting; repeatable.", valueName: "setting"))
     var unset: [Name] = []
 
@@ -84,7 +98,7 @@ struct QueueSettingsCommand: NodeCommand {
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let members: [String] = Name.allCases.compactMap { name in
-            (unset.contains(name) ? "null" : json(of: name)).map { "\"\(name.rawValue)\":\($0)" }
+            (unset.contains(name) ? "null" : json(of: name)).map { "\"\(name.field)\":\($0)" }
         }
         return try queue.settings(changing: members, node, session) { settings in
             let rows: [(name: String, value: String?, usual: String)] =
@@ -95,6 +109,7 @@ struct QueueSettingsCommand: NodeCommand {
                     ("backoff", settings.backoff, "10s"),
                     ("paused", settings.paused ? "true" : nil, "false"),
                 ] + (settings.sqsWait.map { [("sqsWait", $0, "0s")] } ?? [])
+                + (settings.maxWait.map { [("max-wait", $0, "")] } ?? [])
             return session.console.table(
                 ["NAME", "VALUE", "SOURCE"],
                 rows.map { row -> [Table.Cell] in
@@ -114,6 +129,7 @@ struct QueueSettingsCommand: NodeCommand {
         case .delay: duration = delay
         case .ttl: duration = ttl
         case .backoff: duration = backoff
+        case .maxWait: duration = maxWait
         }
         return duration.map { Payload.quoted($0.text) }
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The tag `pingd.jobs` of a member with a disk for jobs, such as `h-0mjq3x9k2`.
+/// The tag `pingd.jobs` of a member with a disk for jobs, such as `h-0MJQ3X9K2`.
 ///
 /// A letter gives the state, and the rest is the run in base 36. All standings are equally long,
 /// so that no change lacks room.
@@ -13,16 +13,25 @@ package struct JobTag: Equatable, Sendable {
         case stopped = "s"
     }
 
+    /// The member's release, which the spelling of the run shows; each release can read all.
+    package enum Release: Sendable {
+        /// 0.5.0: `mjq3x9k2`.
+        case fifth
+        /// 0.6.0: `0mjq3x9k2`.
+        case sixth
+        /// `0MJQ3X9K2`; a longer tag might lack room after an upgrade.
+        case later
+    }
+
     package var holderState: HolderState
     /// When the process has started or its journal has recovered, in milliseconds since 1970.
     ///
     /// It is higher if another member knows a higher run, as after the clock was set back.
     package let run: UInt64
-    /// Whether the member is of 0.5.0; later ones put a 0 before the run, which 0.5.0 can read.
-    package let isEarlier: Bool
+    package let release: Release
 
-    package init(_ holderState: HolderState, run: UInt64, isEarlier: Bool = false) {
-        self.isEarlier = isEarlier
+    package init(_ holderState: HolderState, run: UInt64, release: Release = .later) {
+        self.release = release
         self.holderState = holderState
         self.run = run
     }
@@ -32,7 +41,10 @@ package struct JobTag: Equatable, Sendable {
         guard parts.count == 2, let holderState = HolderState(rawValue: String(parts[0])),
             let run = UInt64(parts[1], radix: 36)
         else { return nil }
-        self.init(holderState, run: run, isEarlier: !parts[1].hasPrefix("0"))
+        let release: Release =
+            !parts[1].hasPrefix("0")
+            ? .fifth : parts[1].contains(where: \.isLowercase) ? .sixth : .later
+        self.init(holderState, run: run, release: release)
     }
 
     package init?(inMetadata bytes: [UInt8]) {
@@ -41,6 +53,7 @@ package struct JobTag: Equatable, Sendable {
     }
 
     package var value: String {
-        "\(holderState.rawValue)-\(isEarlier ? "" : "0")\(String(run, radix: 36))"
+        let digits = String(run, radix: 36, uppercase: release == .later)
+        return "\(holderState.rawValue)-\(release == .fifth ? "" : "0")\(digits)"
     }
 }

@@ -70,7 +70,7 @@ package struct QueueFacts: Sendable {
             return (.unknown, "The first holder of the queue \(name) has not counted its jobs.")
         }
         if queue.waiting > 0, queue.running == 0, !queue.isPaused,
-            queue.oldestSeconds ?? 0 >= Self.handOutSeconds
+            queue.oldestSeconds ?? 0 >= queue.maxWaitSeconds ?? Self.handOutSeconds
         {
             return (.fails, "Jobs of the queue \(name) are due, and no worker takes them.")
         }

@@ -3,13 +3,21 @@
 import Determinism
 
 /// How a member writes jobs and calls.
-package enum JobForm: Sendable {
+package enum JobForm: Comparable, CaseIterable, Sendable {
     /// That of 0.5.0, without checksums, attributes, histories and settings.
     case first
+    /// That of 0.6.0, without the setting `maxWait`.
     case second
+    case third
 
-    /// Begins a call or a reply of the second form; no number is written like this.
-    fileprivate static let mark: [UInt8] = [0x80, 0]
+    /// Begins a call or a reply; no number is written like this.
+    fileprivate var mark: [UInt8] {
+        switch self {
+        case .first: []
+        case .second: [0x80, 0]
+        case .third: [0x81, 0]
+        }
+    }
 }
 
 /// Writes the parts of jobs, for the disk and for calls (docs/internals/job-queue.md#bytes).
@@ -22,7 +30,7 @@ struct JobWriter {
     init(capacity: Int, form: JobForm = .first) {
         self.form = form
         bytes.reserveCapacity(capacity)
-        if form == .second { bytes += JobForm.mark }
+        bytes += form.mark
     }
 
     /// Seven bits in each byte, the lowest first; the highest bit says that more follow.
@@ -99,10 +107,8 @@ struct JobReader {
     /// The same for a call or a reply, which shows its form.
     static func message<Value>(_ bytes: [UInt8], _ read: (inout Self) -> Value?) -> Value? {
         whole(bytes) { reader in
-            if reader.rest.starts(with: JobForm.mark) {
-                reader.form = .second
-                _ = reader.take(JobForm.mark.count)
-            }
+            reader.form = JobForm.allCases.last { reader.rest.starts(with: $0.mark) } ?? .first
+            _ = reader.take(reader.form.mark.count)
             return read(&reader)
         }
     }

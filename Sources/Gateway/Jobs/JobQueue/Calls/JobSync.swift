@@ -28,7 +28,7 @@ package struct JobSyncCall: Equatable, Sendable {
     package var primaries: [String: UInt64] = [:]
     package var peerState = PeerState()
     package var questions: [Question] = []
-    package var form: JobForm = .second
+    package var form: JobForm = .third
 }
 
 /// What a member tells another about the two of them, in each call and reply.
@@ -70,7 +70,7 @@ package struct JobSyncReply: Equatable, Sendable {
     /// One for each question.
     package var knowledge: [Knowledge] = []
     /// That of the call.
-    package var form: JobForm = .second
+    package var form: JobForm = .third
 }
 
 // MARK: Bytes
@@ -93,7 +93,7 @@ extension JobSyncCall {
             writer.add(optional: entry.content) { $0.add($1) }
         }
         writer.add(runs: primaries)
-        guard form == .second else { return writer.bytes }
+        guard form >= .second else { return writer.bytes }
         writer.add(peerState)
         writer.add(list: questions) { writer, question in
             writer.add(question.queue)
@@ -113,7 +113,7 @@ extension JobSyncCall {
                 primaries: reader.runs(),
                 form: reader.form
             )
-            guard reader.form == .second else { return call }
+            guard reader.form >= .second else { return call }
             call.peerState = reader.peerState()
             call.questions = reader.list(atMost: entryLimit) { reader in
                 Question(queue: reader.text(), key: reader.optional { $0.id() })
@@ -138,7 +138,7 @@ extension JobSyncReply {
         }
         writer.add(isFull)
         writer.add(runs: primaries)
-        guard form == .second else { return writer.bytes }
+        guard form >= .second else { return writer.bytes }
         writer.add(peerState)
         writer.add(list: knowledge) { writer, known in
             writer.add(known.settings)
@@ -162,7 +162,7 @@ extension JobSyncReply {
                 primaries: reader.runs(),
                 form: reader.form
             )
-            guard reader.form == .second else { return reply }
+            guard reader.form >= .second else { return reply }
             reply.peerState = reader.peerState()
             reply.knowledge = reader.list(atMost: JobSyncCall.entryLimit) { reader in
                 Knowledge(

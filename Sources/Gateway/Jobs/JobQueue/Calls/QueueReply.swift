@@ -108,7 +108,7 @@ extension JobWriter {
         add(job.attempt)
         add(job.attempts)
         add(job.content)
-        guard form == .second else { return }
+        guard form >= .second else { return }
         add(optional: job.age) { $0.add($1) }
         add(optional: job.duration) { $0.add($1) }
     }
@@ -135,7 +135,7 @@ extension JobWriter {
         add(letter.attempts)
         add(letter.isExpired)
         add(letter.age)
-        guard form == .second else { return add(payload: letter.content?.payload ?? []) }
+        guard form >= .second else { return add(payload: letter.content?.payload ?? []) }
         add(optional: letter.content) { $0.add($1) }
         add(letter.history)
     }
@@ -151,7 +151,7 @@ extension JobWriter {
         add(count.bytes)
         add(count.workers)
         add(optional: count.oldest) { $0.add($1) }
-        guard form == .second else { return }
+        guard form >= .second else { return }
         add(count.damaged)
         add(optional: count.error) { $0.add($1) }
         add(count.settings)
@@ -227,7 +227,7 @@ extension JobReader {
             workers: count(),
             oldest: optional { $0.duration() }
         )
-        guard form == .second else { return counted }
+        guard form >= .second else { return counted }
         counted.damaged = count()
         counted.error = optional { $0.text(atMost: FailureReport.errorLimit) }
         counted.settings = storedSettings()

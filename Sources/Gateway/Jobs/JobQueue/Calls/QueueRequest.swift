@@ -60,19 +60,21 @@ package struct QueueRequest: Equatable, Sendable {
     /// The reply has this form too.
     package var form: JobForm
 
-    package init(_ action: Action, in queue: String, form: JobForm = .second) {
+    package init(_ action: Action, in queue: String, form: JobForm = .third) {
         self.queue = queue
         self.action = action
         self.form = form
     }
 
-    /// Whether a member of 0.5.0 would not do what is asked; it only drops an error's text.
-    package var needsSecondForm: Bool {
+    /// The earliest form in which a member does what is asked; the first drops an error's text.
+    package var leastForm: JobForm {
         switch action {
-        case .add(let jobs, _): jobs.contains { !$0.content.encodedAttributes.isEmpty }
-        case .release(_, _, let report): report.isFinal
-        case .list, .show, .cancel, .run, .cutoff, .purge, .settings: true
-        case .lease, .acknowledge, .extend, .giveBack, .listDead, .endDead, .count, .probe: false
+        case .add(let jobs, _):
+            jobs.contains { !$0.content.encodedAttributes.isEmpty } ? .second : .first
+        case .release(_, _, let report): report.isFinal ? .second : .first
+        case .settings(let change): change?.values?.maxWait == nil ? .second : .third
+        case .list, .show, .cancel, .run, .cutoff, .purge: .second
+        case .lease, .acknowledge, .extend, .giveBack, .listDead, .endDead, .count, .probe: .first
         }
     }
 
@@ -146,7 +148,7 @@ extension JobWriter {
         case .release(let tokens, let delay, let report):
             add(4, tokens)
             add(optional: delay) { $0.add($1) }
-            guard form == .second else { return }
+            guard form >= .second else { return }
             add(report.error)
             add(report.isFinal)
         case .listDead(let after, let limit, let hasPayloads):
@@ -194,7 +196,7 @@ extension JobWriter {
     }
 
     private mutating func add(lease: Duration?) {
-        guard form == .second else { return add(lease ?? QueueSettings.standardLease) }
+        guard form >= .second else { return add(lease ?? QueueSettings.standardLease) }
         add(optional: lease) { $0.add($1) }
     }
 
@@ -209,7 +211,7 @@ extension JobWriter {
     private mutating func add(_ change: SettingsChange) {
         add(optional: change.values) { $0.add($1) }
         add(change.revision)
-        for field in SettingsChange.Field.allCases { add(change.fields.contains(field)) }
+        for field in SettingsChange.Field.all(in: form) { add(change.fields.contains(field)) }
     }
 
     mutating func add(_ state: JobView.State) { add(state.rawValue) }
@@ -261,7 +263,7 @@ extension JobReader {
     }
 
     private mutating func report() -> FailureReport {
-        guard form == .second else { return FailureReport() }
+        guard form >= .second else { return FailureReport() }
         return FailureReport(error: text(atMost: FailureReport.errorLimit), isFinal: flag())
     }
 
@@ -274,7 +276,7 @@ extension JobReader {
 
     private mutating func change() -> SettingsChange {
         var change = SettingsChange(optional { $0.settings() }, revision: UInt64(count()))
-        change.fields = Set(SettingsChange.Field.allCases.filter { _ in flag() })
+        change.fields = Set(SettingsChange.Field.all(in: form).filter { _ in flag() })
         return change
     }
 

@@ -33,9 +33,14 @@ extension JobWriter {
     mutating func add(_ settings: QueueSettings) {
         add(allOf: settings.defaults)
         add(optional: settings.lease) { $0.add($1) }
-        // The second bit says that the wait follows.
-        add((settings.isPaused ? 1 : 0) + (settings.sqsWait == nil ? 0 : 2))
-        if let wait = settings.sqsWait { add(wait) }
+        // No call of the first form has settings, but the journal's record has all of them.
+        let maxWait: Duration? = form == .second ? nil : settings.maxWait
+        // The second and the third bit say which waits follow.
+        add(
+            (settings.isPaused ? 1 : 0) + (settings.sqsWait == nil ? 0 : 2)
+                + (maxWait == nil ? 0 : 4)
+        )
+        for case let wait? in [settings.sqsWait, maxWait] { add(wait) }
     }
 
     mutating func add(_ settings: StoredSettings?) {
@@ -47,7 +52,7 @@ extension JobWriter {
 
     mutating func add(_ content: JobContent) {
         add(payload: content.payload)
-        guard form == .second else { return }
+        guard form >= .second else { return }
         add(payload: content.encodedAttributes)
         add(checksum: content.checksum)
     }
@@ -68,7 +73,7 @@ extension JobWriter {
     mutating func add(_ job: Job) {
         // A member of 0.5.0 would give the record of settings to a worker.
         add(firstPartOf: job, as: form == .first && job.settings != nil ? .done : job.state)
-        if form == .second { add(secondPartOf: job) }
+        if form >= .second { add(secondPartOf: job) }
     }
 
     fileprivate mutating func add(firstPartOf job: Job, as state: Job.State) {
@@ -136,9 +141,10 @@ extension JobReader {
         var settings = QueueSettings()
         settings.defaults = allChoices()
         settings.lease = optional { $0.duration() }
-        let bits: Int = count(atMost: 3)
+        let bits: Int = count(atMost: form == .second ? 3 : 7)
         settings.isPaused = bits & 1 != 0
         settings.sqsWait = bits & 2 != 0 ? duration() : nil
+        settings.maxWait = bits & 4 != 0 ? duration() : nil
         return settings
     }
 
@@ -151,7 +157,7 @@ extension JobReader {
 
     /// A content that fails its check makes the bytes malformed.
     mutating func content() -> JobContent {
-        guard form == .second else { return JobContent(payload()) }
+        guard form >= .second else { return JobContent(payload()) }
         let content = JobContent(payload(), encodedAttributes: payload(), checksum: checksum())
         return content.isIntact ? content : fail(with: content)
     }
@@ -183,7 +189,7 @@ extension JobReader {
         job.term = UInt64(count())
         job.version = UInt64(count())
         job.replicas = list(atMost: 1_024) { $0.text() }
-        if form == .second { readSecondPart(of: &job) }
+        if form >= .second { readSecondPart(of: &job) }
         return job
     }
 

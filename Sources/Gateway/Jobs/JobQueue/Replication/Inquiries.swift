@@ -82,7 +82,7 @@ struct Inquiries: Sendable {
         let found: [String] = groups.flatMap {
             QueueMembers.owners($0.count, of: queue, among: $0.names)
         }
-        .filter { $0 != replica.name && members.form(of: $0) == .second }
+        .filter { $0 != replica.name && members.form(of: $0) >= .second }
         if sources.count >= Self.limit { sources = [:] }
         sources[queue] = found
         return found

@@ -22,7 +22,7 @@ package struct QueueMember: Equatable, Sendable {
     /// Whether the member has announced its end; it then refuses copies, but still makes calls.
     package var isEnding: Bool = false
 
-    package init(_ holderState: HolderState, run: UInt64, form: JobForm = .second) {
+    package init(_ holderState: HolderState, run: UInt64, form: JobForm = .third) {
         self.form = form
         self.holderState = holderState
         self.run = run
@@ -112,14 +112,14 @@ package struct QueueMembers: Sendable {
 
     package func form(of name: String) -> JobForm { members[name]?.form ?? .second }
 
-    /// The members of 0.5.0 that live or are expected back, sorted.
-    package var earlier: [String] {
-        members.filter { $1.form == .first && !$1.isRetired }.keys.sorted()
+    /// The members with an earlier form that live or are expected back, sorted.
+    package func earlier(than form: JobForm) -> [String] {
+        members.filter { $1.form < form && !$1.isRetired }.keys.sorted()
     }
 
     /// The members that must keep the record of a queue's settings.
     func settingsHolders(of queue: String) -> [String] {
-        Self.owners(2, of: queue, among: holding.filter { form(of: $0) == .second })
+        Self.owners(2, of: queue, among: holding.filter { form(of: $0) >= .second })
     }
 
     package static func owners(_ count: Int, of queue: String, among names: [String]) -> [String] {

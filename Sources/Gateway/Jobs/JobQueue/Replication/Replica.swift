@@ -272,7 +272,7 @@ struct Replica: Sendable {
             members.isAway($0.member) || isMissing($0, at: now) && !members.takesJobs($0.member)
         }
         guard isStuck, let partner = members.partner(of: name, in: record.job.queue),
-            record.job.settings == nil || members.form(of: partner) == .second
+            record.job.settings == nil || members.form(of: partner) >= .second
         else { return [] }
         return [partner]
     }

@@ -50,6 +50,8 @@ package struct QueueSettings: Equatable, Sendable {
     package var isPaused: Bool = false
     /// How long a poll through SQS waits that names no time.
     package var sqsWait: Duration?
+    /// How long a due job may wait before that is a fault, in a queue that a timer works off.
+    package var maxWait: Duration?
 
     package init() {}
 }
@@ -79,7 +81,11 @@ package final class StoredSettings: Equatable, Sendable {
 package struct SettingsChange: Equatable, Sendable {
     /// Their order is part of the bytes of a call.
     package enum Field: String, CaseIterable, Sendable {
-        case lease, delay, ttl, attempts, backoff, paused, sqsWait
+        case lease, delay, ttl, attempts, backoff, paused, sqsWait, maxWait
+
+        static func all(in form: JobForm) -> [Field] {
+            allCases.filter { $0 != .maxWait || form >= .third }
+        }
     }
 
     /// `nil` deletes the settings.
@@ -107,6 +113,7 @@ package struct SettingsChange: Equatable, Sendable {
             case .attempts: next.defaults.attempts = values.defaults.attempts
             case .backoff: next.defaults.backoff = values.defaults.backoff
             case .sqsWait: next.sqsWait = values.sqsWait
+            case .maxWait: next.maxWait = values.maxWait
             case .paused: next.isPaused = values.isPaused
             }
         }
