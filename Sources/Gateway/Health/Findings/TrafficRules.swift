@@ -19,6 +19,24 @@ package struct TrafficFacts: Sendable {
         /// Milliseconds since 1970.
         let since: Int64
 
+        /// The time since the latest failure, and the requests that have succeeded in it.
+        package var calm: Duration = .zero
+        package var successes: Int = 0
+        /// Whether the service has a healthy instance now.
+        package var isServiceUp: Bool = false
+
+        /// The codes whose cause may still be there.
+        fileprivate var presentCodes: [String] { codes.filter { !isOutdated($0) } }
+        /// Whether the cause is gone, or the failures have given way to successes.
+        fileprivate var isPast: Bool {
+            presentCodes.isEmpty && !codes.isEmpty || successes > 0 && calm >= .seconds(5)
+        }
+
+        /// Whether the code says that the service has no instance, and it has one now.
+        package func isOutdated(_ code: String) -> Bool {
+            isServiceUp && TrafficRules.codesOfOutage.contains(code)
+        }
+
         package init(_ failed: Int, of requests: Int, codes: [String], since: Int64) {
             self.failed = failed
             self.requests = requests
@@ -54,6 +72,8 @@ struct TrafficRules {
     private static let shownReasons: Int = 3
     /// The time without a change after which flapping is only a note.
     private static let calmTime: Duration = .seconds(30)
+
+    fileprivate static let codesOfOutage: Set<String> = ["no-healthy-instance", "unknown-service"]
 
     let node: NodeFacts
 
@@ -116,10 +136,13 @@ struct TrafficRules {
             $0.instance == nil && $0.failed >= 10 && $0.failed > $0.requests / 2
         }
         let isDown: Bool =
-            all.contains {
-                !Set($0.codes).isDisjoint(with: ["no-healthy-instance", "unknown-service"])
-            }
+            all.contains { !Self.codesOfOutage.isDisjoint(with: $0.presentCodes) }
             || node.expectations.contains { $0.service == service && $0.isMissing }
+        let isPast: Bool = all.allSatisfy(\.isPast)
+        let place: String = instances.isEmpty ? "" : " at \(instances.inWords)"
+        let tense: String =
+            isPast
+            ? "failed\(place) until \(roughly(all.map(\.calm).min() ?? .zero)) ago" : "fail\(place)"
         var seen: Set<String> = []
         let reasons: [String] = all.flatMap(\.reasons).filter { seen.insert($0).inserted }
         let shown: ArraySlice<String> = reasons.prefix(Self.shownReasons)
@@ -130,21 +153,25 @@ struct TrafficRules {
         return FindingBody(
             .requestsFailing,
             // `service-down` or `service-missing` is the error then, and should come first.
-            as: isOutage && !isDown ? .error : .warning,
+            as: isOutage && !isDown && !isPast ? .error : .warning,
             of: node.name,
             about: service,
             since: all.map(\.since).min(),
-            "Requests from \(node.name) to the service \(service) fail"
-                + (instances.isEmpty ? "." : " at \(instances.inWords)."),
+            "Requests from \(node.name) to the service \(service) \(tense).",
             advice: advice(for: all, service),
             evidence: counts + shown
         )
     }
 
     private func advice(for all: [TrafficFacts.Failures], _ service: String) -> String {
-        let codes = Set<String>(all.flatMap(\.codes))
+        let codes = Set<String>(all.flatMap(\.presentCodes))
         func has(_ wanted: String...) -> Bool { !codes.isDisjoint(with: wanted) }
-        return if has("proxy-not-allowed") {
+        return if all.allSatisfy(\.isPast), codes.isEmpty {
+            "Nothing is left to do: the service has a healthy instance now."
+        } else if all.allSatisfy(\.isPast) {
+            "The latest requests have succeeded. If the errors come back, read the application's "
+                + "log, and compare the instances: pingctl services \(service)."
+        } else if has("proxy-not-allowed") {
             "Check --service-allow at the instance's node, or stop the client."
         } else if has("unknown-service") {
             "Start an instance, or correct the name in --publish or --forward."

@@ -110,6 +110,34 @@ import Testing
         #expect(FailureReason(String(repeating: "é", count: 999)).sentence.utf8.count < 450)
     }
 
+    @Test func `errors that are over are told in the past tense, with advice for the present`()
+        throws
+    {
+        func finding(_ code: String, _ change: (inout TrafficFacts.Failures) -> Void) throws
+            -> String
+        {
+            var (host, found) = (
+                NodeFacts(name: "a"), TrafficFacts.Failures(20, of: 20, codes: [code], since: 0)
+            )
+            change(&found)
+            host.traffic.failures["api"] = [found]
+            let finding = try #require(host.findings.first)
+            return "\(finding.severity): \(finding.summary) \(finding.advice)"
+        }
+        #expect(try finding("no-healthy-instance") { _ in }.contains("api fail. Start, repair"))
+        let over = try finding("no-healthy-instance") {
+            ($0.isServiceUp, $0.calm) = (true, .seconds(3))
+        }
+        #expect(over.hasPrefix("warning") && over.contains("failed until 3 s ago. Nothing is left"))
+        #expect(try finding("500") { $0.calm = .seconds(9) }.hasPrefix("error"))
+        #expect(
+            try finding("500") { ($0.successes, $0.calm) = (1, .seconds(1)) }.contains("api fail.")
+        )
+        #expect(
+            try finding("500") { ($0.successes, $0.calm) = (1, .seconds(9)) }.contains("until 9 s")
+        )
+    }
+
     @Test func `a report is read as written, and a damaged one cannot overflow a sum`() throws {
         var table = TrafficTable()
         _ = table.add(good, to: TrafficKey(api), at: at(0))

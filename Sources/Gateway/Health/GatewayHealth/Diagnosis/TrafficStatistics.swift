@@ -23,7 +23,11 @@ extension TrafficFacts {
                 codes: Set(latest.map(\.code)).sorted(),
                 since: clock - time.nanoseconds / 1_000_000
             )
-            found.reasons = latest.compactMap(\.reason?.sentence)
+            found.calm = tally.watch.calmTime(at: seen.time) ?? .zero
+            found.successes = tally.watch.successes
+            found.isServiceUp = seen.healthy.contains { $0.service == key.service }
+            found.reasons = latest.filter { !found.isOutdated($0.code) }
+                .compactMap(\.reason?.sentence)
             found.hasBadResponse = latest.contains { $0.reason?.isInResponse == true }
             found.instance = key.instance.map(Self.label)
             failures[key.service.text, default: []].append(found)

@@ -116,6 +116,8 @@ package struct FailureWatch: Sendable {
 
     private var failures: [(request: Int, at: Instant, failure: RequestFailure)] = []
     private var trouble: (start: Instant, last: Instant)?
+    /// The requests that have succeeded since the latest failure.
+    package private(set) var successes: Int = 0
 
     package init() {}
 
@@ -127,7 +129,11 @@ package struct FailureWatch: Sendable {
         trouble.flatMap { now - $0.last < Self.expiry ? now - $0.start : nil }
     }
 
+    /// How long ago the latest failure was.
+    package func calmTime(at now: Instant) -> Duration? { failures.last.map { now - $0.at } }
+
     mutating func succeed(at now: Instant) {
+        successes += 1
         if let last = trouble?.last, now - last >= Self.recovery { trouble = nil }
     }
 
@@ -136,6 +142,7 @@ package struct FailureWatch: Sendable {
         failures.removeAll { now - $0.at > Self.memory }
         if failures.count == Self.keptFailures { failures.removeFirst() }
         failures.append((request, now, failure))
+        successes = 0
         let isFrequent: Bool = Self.rules.contains { rule in
             failures.count { request - $0.request < rule.among } >= rule.failures
         }
