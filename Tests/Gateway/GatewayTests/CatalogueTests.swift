@@ -115,7 +115,7 @@ extension Station {
         ] {
             #expect(try front.text(path).contains("instances-not-known"), "\(path)")
         }
-        #expect(try front.text("/status").contains("The instances of back are not known"))
+        #expect(try front.text("/status").contains("The instances at back, beyond"))
         #expect(try front.text("/members?service=api").contains(#""complete":false"#))
         #expect(try front.text("/metrics").contains("pingd_service_records_missing 1"))
         #expect(throws: Problem.self) { try front.announce(offers(2)) }

@@ -20,7 +20,7 @@ package struct Assessment: Sendable {
         findings = facts.measured
         let members: [MemberFacts]? = facts.members.known ?? facts.surveyed
         unseen =
-            facts.unseen + (facts.gateways?.unseen ?? [])
+            facts.unseen + (facts.gateways?.unseen ?? []) + facts.missingRecords.unseen
             + (facts.viewpoint == .outside ? members?.unseenWork ?? [] : [])
         let redundancy = RedundancyRules(
             unlistedLeaves: facts.unlistedLeaves,

@@ -194,11 +194,20 @@ package struct MissingRecords: Sendable {
     package init() {}
 
     var unchecked: [String] {
-        [
-            (awaited, "their latest record has not arrived"),
-            (notFetched, "only a member with lanes gets their record"),
+        guard !awaited.isEmpty else { return [] }
+        return [
+            "The instances of \(awaited.inWords) are not known: their latest record has not "
+                + "arrived."
         ]
-        .filter { !$0.0.isEmpty }.map { "The instances of \($0.inWords) are not known: \($1)." }
+    }
+
+    /// The tags still show whether a service is healthy, so these members leave no doubt.
+    var unseen: [String] {
+        guard !notFetched.isEmpty else { return [] }
+        return [
+            "The instances at \(notFetched.inWords), beyond what the tags say of each service; "
+                + "only a member with lanes gets their record."
+        ]
     }
 
     /// One for each reason, however many members have it.
