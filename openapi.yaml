@@ -3779,6 +3779,12 @@ paths:
             Whether the application was only stopped, and is expected back. If the service has at
             most one member left, the cluster then reports `redundancy-lost`.
           schema: { type: boolean }
+        - name: served
+          in: query
+          description: >-
+            With `false`, `crashed` and `expected` make a loss only if the node has seen the instance
+            healthy. Otherwise a crash counts as a failed start, and a stop does not count.
+          schema: { type: boolean }
         - name: stopping
           in: query
           description: >-

@@ -62,7 +62,7 @@ groups:
         for: 3m
         labels: { severity: warning }
         annotations:
-          summary: A member has stopped, and a site, a service or a group has no reserve
+          summary: A member has stopped or died, and a site, a service or a group has no reserve
           description: pingctl status names the member. Start it, or retire it with pingctl forget.
 
       - alert: PingdRestarts

@@ -99,9 +99,9 @@ import Testing
         #expect(open(facts) == [])
     }
 
-    @Test func `a stopped instance is missed for a day, also when its member stops too`() throws {
+    @Test func `a stopped instance stays missed, also when its member stops too`() throws {
         let tags = [
-            "pingd.idle": try #require(MemberTags.value(ofStops: [("shop", 100)])) + ";$(x):1;y"
+            "pingd.idle": try #require(ServiceLoss.tag(of: ["shop": .init(at: 100)])) + ";$(x):1;y"
         ]
         func judged(after seconds: Int64, _ state: MemberFacts.State = .alive, _ left: String...)
             -> [String]
@@ -115,7 +115,41 @@ import Testing
         #expect(judged(after: 220, .alive) == ["broken redundancy shop"])
         #expect(judged(after: 220, .left, "a") == ["broken redundancy b"])
         #expect(judged(after: 220, .alive, "a", "c") == [])
-        #expect(judged(after: 86_500, .alive, "a") == [])
+        #expect(judged(after: 864_000, .alive, "a") == ["broken redundancy shop"])
+    }
+
+    @Test func `a crash counts at once from outside, and more losses than fit leave a doubt`()
+        throws
+    {
+        let crash = try #require(ServiceLoss.tag(of: ["shop": .init(at: 0, isCrash: true)]))
+        var outside = facts(
+            [member("a"), member("b", .alive, ["pingd.idle": crash])],
+            from: .outside
+        )
+        outside.services = shop(["a": .healthy])
+        #expect(open(outside) == ["broken redundancy shop"])
+        let five = Dictionary(uniqueKeysWithValues: (1...5).map { ("s\($0)", ServiceLoss(at: $0)) })
+        let tag = try #require(ServiceLoss.tag(of: five))
+        #expect(tag == "s2:2;s3:3;s4:4;s5:5;+")
+        var inside = facts([member("a"), member("b", .left, ["pingd.idle": tag]), member("c")])
+        inside.services = .known(
+            (2...5).map {
+                ServiceFacts(
+                    "s\($0)",
+                    ["a", "c"].map { .init(at: $0, .healthy, since: 0, evidence: "") }
+                )
+            }
+        )
+        #expect(open(inside) == ["unknown redundancy b"] && Assessment(inside).spare == [])
+    }
+
+    @Test func `records that a viewpoint never fetches are unseen, and leave it well`() {
+        var facts = facts([member("a")], from: .outside)
+        facts.services = shop(["a": .healthy])
+        facts.missingRecords.notFetched = ["a"]
+        #expect(Assessment(facts).verdict == .well && Assessment(facts).unseen.count == 1)
+        facts.missingRecords.awaited = ["a"]
+        #expect(Assessment(facts).verdict == .unknown)
     }
 
     @Test func `a restarted member counts once its instance is healthy, but a drain is meant`() {

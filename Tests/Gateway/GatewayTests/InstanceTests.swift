@@ -196,7 +196,7 @@ extension Station {
         #expect(try node.lacks("c") && node.put("c", url).body.contains("--service-register"))
     }
 
-    @Test func `an instance that has expired is reported until another comes`() async throws {
+    @Test func `an instance that has expired is reported until another is healthy`() async throws {
         let url = try Version("a").url
         let node = try await Station.start("web1").configure()
         try node.put("a", url, #","ttl":"1s""#)

@@ -73,6 +73,32 @@ import Testing
         #expect(try status(node).ok)
     }
 
+    @Test(arguments: ["crashed", "expected"])
+    func `no start that fails ends a loss, also over a restart, but a healthy one does`(end: String)
+        throws
+    {
+        let server = try application()
+        var node = try node(["--data-dir", Temporary.folder().path()])
+        #expect(try pingctl(node, "add", "api/one", server.url) == 0)
+        // The client has not seen the instance healthy, but the node has.
+        #expect(
+            try node.ask("DELETE /services/api/instances/one?\(end)=true&served=false").status
+                == 200
+        )
+        let run = ["run", "--service", "api", "--url", node.url, "--", "false"]
+        for _ in 0..<3 {
+            #expect(try TestProgram("pingctl").run(run).status != 0)
+            #expect(try !status(node).ok)
+        }
+        #expect(try findings(node).contains("warning service-crashing api"))
+        try node.stop()
+        node = try node.restarted()
+        let code = end == "crashed" ? "instance-expired" : "redundancy-lost"
+        try eventually { try status(node).findings.map(\.code) == [code] }
+        #expect(try pingctl(node, "add", "api/two", server.url) == 0)
+        try eventually { try status(node).ok }
+    }
+
     @Test func `an emptied service outlasts the node's restarts, and so does its retirement`()
         throws
     {

@@ -80,14 +80,14 @@ import Testing
         let later = JobTag(.holding, run: 1_798_370_963_000)
         #expect(later.value.lowercased() == jobs[0].value && JobTag(later.value) == later)
         #expect(
-            MemberTags(["pingd.idle": idle]).stoppedServices == ["api": 1_798_370_963, "db": 1]
+            MemberTags(["pingd.idle": idle]).lostServices == stops
         )
         #expect(endings.map { MemberTags(["pingd.end": $0.rawValue]).isRetired } == [false, true])
         try Released.expectKept(
             "stop-tags.txt",
             in: jobs.map { "\($0.holderState): \(ReservedTag.jobs.rawValue)=\($0.value)" }
                 + endings.map { "\($0): \(ReservedTag.ending.rawValue)=\($0.rawValue)" }
-                + ["stopped services: \(ReservedTag.stoppedServices.rawValue)=\(idle)"]
+                + ["stopped services: \(ReservedTag.lostServices.rawValue)=\(idle)"]
         )
     }
 

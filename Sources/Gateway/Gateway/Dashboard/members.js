@@ -21,7 +21,7 @@ const ORDERS = {
   since: (a, b) => a.since < b.since ? 1 : a.since > b.since ? -1 : 0,
 };
 
-const isOwnTag = key => /^pingd(\.(svc|jobs|acme|found|sites))?$/.test(key);
+const isOwnTag = key => /^pingd(\.(svc|jobs|acme|found|sites|idle|end))?$/.test(key);
 const tagsOf = member => member.tags ??= Object.entries(member.meta ?? {})
   .filter(([key]) => !isOwnTag(key))
   .map(([key, value]) => `${key}=${typeof value === "string" ? value : JSON.stringify(value)}`);

@@ -14,6 +14,11 @@ package struct Assessment: Sendable {
     /// What the node that is asked sees not to hold, and others may not know; a sentence each.
     package private(set) var recovering: [String] = []
 
+    /// The members that have stopped or died, and that no site, service or group misses.
+    package let spare: Set<String>
+    /// Whether a member has died, or has stopped and may be missed.
+    package let isMissingMember: Bool
+
     package var verdict: Verdict { Verdict(promises) }
 
     package init(_ facts: ClusterFacts) {
@@ -22,12 +27,17 @@ package struct Assessment: Sendable {
         unseen =
             facts.unseen + (facts.gateways?.unseen ?? []) + facts.missingRecords.unseen
             + (facts.viewpoint == .outside ? members?.unseenWork ?? [] : [])
-        let redundancy = RedundancyRules(
-            unlistedLeaves: facts.unlistedLeaves,
-            members: members ?? [],
-            services: facts.services.known ?? [],
-            gateways: facts.gateways,
-            at: facts.time
+        let redundancy = RedundancyRules(facts)
+        spare = redundancy.spare
+        let holders: [String] = facts.queues.known?.absent ?? []
+        isMissingMember =
+            !holders.isEmpty
+            || members?.contains { [spare] in
+                $0.state == .dead || $0.state == .left && $0.isStopped && !spare.contains($0.name)
+            } == true
+        find(
+            in: facts,
+            beside: (facts.gateways?.findings(among: members ?? []) ?? []) + redundancy.findings
         )
         find(in: facts, beside: redundancy.findings)
         if facts.viewpoint == .outside { unchecked += members?.announcedTroubles ?? [] }

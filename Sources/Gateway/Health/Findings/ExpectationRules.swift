@@ -12,11 +12,11 @@ package struct ServiceExpectation: Sendable {
     package var hasOtherKind: Bool = false
     /// Whether the settings have named it only seconds ago.
     package var isNew: Bool = false
-    /// The id of an own instance that has crashed or expired, and has no successor.
+    /// The id of an own instance that has crashed or expired, and has no healthy successor.
     package var lostInstance: String?
     /// Whether no member has an instance after that loss.
     package var isEmptied: Bool = false
-    /// How long ago each of the losses of the last ten minutes was, the latest last.
+    /// How long ago each crash or failed start of the last ten minutes was, the latest last.
     package var crashes: [Duration] = []
 
     package init(_ service: String) { self.service = service }
@@ -91,8 +91,8 @@ struct ExpectationRules {
             as: calm < Self.calmTime ? .warning : .note,
             of: node.name,
             about: expected.service,
-            "The service \(expected.service) has crashed \(expected.crashes.count) times at "
-                + "\(node.name) in the last 10 min.",
+            "The service \(expected.service) has crashed or failed to start "
+                + "\(expected.crashes.count) times at \(node.name) in the last 10 min.",
             advice: "Read the application's log on \(node.name).",
             evidence: ["The last crash was \(roughly(calm)) ago."]
         )

@@ -154,14 +154,13 @@ extension NodeClient {
         _ name: InstanceArgument,
         wait: Duration,
         endStreams: Duration?,
-        hasCrashed: Bool = false,
         isStopping: Bool = false,
-        isExpectedBack: Bool = false
+        as end: InstanceEnd = InstanceEnd()
     ) throws(PingctlError) -> DecodedReply<OwnInstanceBody> {
         let query = QueryText([
             "timeout": wait.text, "endStreams": endStreams?.text,
-            "crashed": hasCrashed ? "true" : nil, "stopping": isStopping ? "true" : nil,
-            "expected": isExpectedBack ? "true" : nil,
+            "crashed": end.hasCrashed ? "true" : nil, "stopping": isStopping ? "true" : nil,
+            "expected": end.isExpectedBack ? "true" : nil, "served": end.hasServed ? nil : "false",
         ])
         return try askRecent(
             name.path + query.text,
@@ -169,6 +168,20 @@ extension NodeClient {
             for: OwnInstanceBody.self,
             waiting: wait + Self.announcementTime
         )
+    }
+}
+
+/// Why an instance is removed; the default is a removal on purpose.
+struct InstanceEnd: Equatable {
+    var hasCrashed: Bool = false
+    var isExpectedBack: Bool = false
+    /// False leaves it to the node, which may have seen the instance healthy a moment earlier.
+    var hasServed: Bool = true
+
+    /// The same as far as a node up to 0.5.0 or 0.6.0 can be told; `nil` if all of it can.
+    var forEarlierNode: InstanceEnd? {
+        let plain = InstanceEnd(hasCrashed: hasCrashed && hasServed)
+        return plain == self ? nil : plain
     }
 }
 

@@ -143,7 +143,7 @@ struct RunInstanceCommand: ClientCommand {
         do {
             server = try ServerProcess(words, variables: variables)
         } catch {
-            registration.remove()
+            registration.remove(afterCrash: true)
             session.console.complain(CommandRun.sentence(of: error, command[0]))
             return .usage
         }
@@ -157,7 +157,8 @@ struct RunInstanceCommand: ClientCommand {
                     + "bind it to \(address.host) and {port}"
             )
         }
-        registration.remove(afterCrash: server.hasFailed && !Signals.haveInterrupted)
+        let hasFailed: Bool = if case .unhealthy = reason { true } else { server.hasFailed }
+        registration.remove(afterCrash: hasFailed && !Signals.haveInterrupted)
         let (ending, wasKilled) = server.stop(within: killAfter)
         if wasKilled {
             session.console.complain(

@@ -85,15 +85,15 @@ struct RunRegistration {
         guard registeredAt != nil else { return }
         let wait: Duration = options.drainTimeout
         let deadline: ContinuousClock.Instant = .now + wait
-        var isExpectedBack: Bool = hasServed && Signals.haveTerminated
+        var end = InstanceEnd(hasCrashed: afterCrash, isExpectedBack: Signals.haveTerminated)
+        if end != InstanceEnd() { end.hasServed = hasServed }
         while true {
             do throws(PingctlError) {
                 let answer = try node.remove(
                     name,
                     wait: wait,
                     endStreams: options.instance.endStreams,
-                    hasCrashed: afterCrash && hasServed,
-                    isExpectedBack: isExpectedBack
+                    as: end
                 )
                 guard answer.body.open > 0 else { return }
                 // A node of 0.4.0 refuses this, and the command must be stopped all the same.
@@ -107,8 +107,10 @@ struct RunRegistration {
             } catch {
                 if case .problem(let problem) = error {
                     if problem.status == 404 { return }
-                    // A node up to 0.5.0 refuses that parameter.
-                    if problem.status == 400, exchange(&isExpectedBack, with: false) { continue }
+                    if problem.status == 400, let plain = end.forEarlierNode {
+                        end = plain
+                        continue
+                    }
                 }
                 // A node that is leaving still proxies its open requests.
                 guard error.exitStatus == .tryAgain, deadline > .now else {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import Findings
+package import Findings
 package import GatewayRequests
 import Memberlist
 import Reactor
@@ -61,12 +61,12 @@ package final class ServiceAnnouncer: Sendable {
         roster.records.setOwn(offers, of: roster.localName)
     }
 
-    /// Tells which services have stopped here and are expected back, in seconds since 1970.
-    package func announce(stops: [ServiceName: Int64]) {
-        let value: String? = MemberTags.value(ofStops: stops.map { ($0.text, $1) })
+    /// Tells which services have stopped or crashed here.
+    package func announce(losses: [String: ServiceLoss]) {
+        let value: String? = ServiceLoss.tag(of: losses)
         try? editor.change(timeout: Self.timeout, untilLeft: true) { present in
             var next = present
-            next[.stoppedServices] = value
+            next[.lostServices] = value
             return next
         } completion: { _, _ in
         }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Messaging
-import TextForms
 
 /// The tags that only pingd sets, beside `pingd` itself and the tag of services.
 package enum ReservedTag: String, CaseIterable, Sendable {
@@ -15,8 +14,8 @@ package enum ReservedTag: String, CaseIterable, Sendable {
     case certificates = "pingd.acme"
     /// Of a node that ends: a `MemberEnding`.
     case ending = "pingd.end"
-    /// The services that have stopped at the member, and are expected back: `NAME:TIME;…`.
-    case stoppedServices = "pingd.idle"
+    /// The services that have stopped or crashed at the member; see `ServiceLoss`.
+    case lostServices = "pingd.idle"
     /// The member's services, in the room that the other tags leave; see `ServiceTag`.
     case services = "pingd.svc"
     /// Whether the member has lanes, and where its API is; see `NodeAdvertisement`.
@@ -26,7 +25,7 @@ package enum ReservedTag: String, CaseIterable, Sendable {
     ///
     /// Earlier releases gave their room to the operator's tags. Without `ending`, other members
     /// take a leave for a stop; without `findings`, they ask for them.
-    package static let dispensable: [Self] = [.stoppedServices, .sites, .ending, .findings, .jobs]
+    package static let dispensable: [Self] = [.lostServices, .sites, .ending, .findings, .jobs]
 
     /// Whether only pingd itself may set the tag; lists for people leave it out.
     package static func contains(_ key: String) -> Bool { Self(rawValue: key) != nil }
@@ -44,8 +43,10 @@ package struct MemberTags: Sendable {
     private static let groupSizes: ClosedRange<Int> = 1...1_000
 
     var ending: MemberEnding?
-    /// When each of them has stopped, in seconds since 1970.
-    var stoppedServices: [String: UInt32] = [:]
+    package var lostServices: [String: ServiceLoss] = [:]
+    /// Whether the member has lost more services than its tag names.
+    var hasMoreLosses: Bool = false
+    private var hasServices: Bool = false
     /// The digest of a gateway's sites.
     package var sites: String?
     var group = Group(role: nil, place: nil)
@@ -60,12 +61,9 @@ package struct MemberTags: Sendable {
 
     package init(_ tags: [String: String] = [:]) {
         ending = MemberEnding(tags: tags)
-        for entry in tags[ReservedTag.stoppedServices.rawValue]?.parts(separatedBy: ";") ?? [] {
-            let parts: [String] = entry.parts(separatedBy: ":")
-            // The name goes into a command that people copy.
-            guard parts.count >= 2, HostName.isValid(parts[0]) else { continue }
-            stoppedServices[parts[0]] = UInt32(parts[1], radix: 36)
-        }
+        (lostServices, hasMoreLosses) =
+            ServiceLoss.losses(inTag: tags[ReservedTag.lostServices.rawValue] ?? "")
+        hasServices = tags[ReservedTag.services.rawValue] != nil
         sites = tags[ReservedTag.sites.rawValue]
         // Nomad's servers count across the data centres of a region; Consul has no regions.
         group = Group(role: tags["role"], place: tags["region"] ?? tags["dc"])
@@ -77,14 +75,12 @@ package struct MemberTags: Sendable {
         hasStoppedJobs = tags[ReservedTag.jobs.rawValue]?.hasPrefix("s-") == true
     }
 
-    /// The value of `ReservedTag.stoppedServices`, whose times are in base 36; `nil` without any.
-    package static func value(ofStops stops: [(service: String, seconds: Int64)]) -> String? {
-        let entries: [String] = stops.map { "\($0):\(String($1, radix: 36))" }.sorted()
-        return entries.isEmpty ? nil : entries.joined(separator: ";")
-    }
-
     var isGateway: Bool { sites != nil }
     package var isRetired: Bool { ending == .leave }
+    /// Whether a site, a service or a group can miss the member.
+    package var hasDuties: Bool {
+        !isRetired && (isGateway || hasServices || !lostServices.isEmpty || hasExpectation)
+    }
     /// Whether the member belongs to a group of a wanted size.
     package var hasExpectation: Bool { expected != nil }
 }
@@ -99,6 +95,8 @@ extension MemberFacts {
 
     /// Whether the member is alive, and does not end.
     var isServing: Bool { state == .alive && tags.ending == nil }
+    /// Whether the member has stopped or died.
+    var isAbsent: Bool { isStopped || state == .dead && !tags.isRetired }
     var isFailing: Bool { state == .dead || state == .suspect }
 }
 

@@ -22,8 +22,8 @@ struct PromiseCheck: Sendable {
                 "The jobs can be counted, each is on two disks if the cluster has two, and due "
                     + "jobs reach workers."
             case .redundancy:
-                "No stop leaves a site or a service with its last member, or a group below its "
-                    + "tag expect."
+                "No stop or crash leaves a site or a service with its last member, or a group "
+                    + "below its tag expect."
             case .nodes: "Each node that is asked tells its state, and has no fault."
             }
         }

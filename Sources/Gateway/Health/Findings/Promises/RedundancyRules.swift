@@ -2,43 +2,47 @@
 
 import GatewayAPI
 
-/// Finds the members whose mere stop has left too few for a site, a service or a group.
+/// Finds the stops and crashes that have left too few members for a site, a service or a group.
 ///
-/// To gossip, a stopped member has left. Its tags still say what it did, and why it ended.
+/// To gossip, a stopped member has left. Its tags still say what it did, and why it ended. No time
+/// ends such a loss: it lasts until enough members are seen to serve, or an operator retires it.
 struct RedundancyRules {
     /// How long a stop may last before it is a warning: enough for an upgrade or a reboot.
     private static let restartTime: Duration = .seconds(120)
-    /// How long a stopped instance is missed: the default of `--keep-left`.
-    private static let instanceMemory: Duration = .seconds(86_400)
 
     private(set) var promises: [PromiseCheck] = []
     private(set) var findings: [FindingBody] = []
+
     private let members: [MemberFacts]
     /// The names of the members that have left, and whose tags are not known.
     private let untagged: [String]
     private let serving: Set<String>
-    private let stopped: [String: MemberFacts]
-    /// What each stopped member is missed for, like `the site a.test has only web1 left`.
+    /// The members that have stopped or died.
+    private let absent: [String: MemberFacts]
+    /// Milliseconds since 1970.
+    private let now: Int64
+    /// What each absent member is missed for, like `the site a.test has only web1 left`.
     private var losses: [String: [String]] = [:]
     /// The members that are left in the place of each.
     private var survivors: [String: Set<String>] = [:]
+    /// The absent members of which it is not known whether something misses them.
+    private var doubtful: Set<String> = []
 
-    /// `now` is in milliseconds since 1970.
-    init(
-        unlistedLeaves: [String],
-        members: [MemberFacts],
-        services: [ServiceFacts],
-        gateways: GatewayFacts?,
-        at now: Int64
-    ) {
-        self.members = members
+    /// The absent members that nothing misses.
+    var spare: Set<String> { Set(absent.keys).subtracting(losses.keys).subtracting(doubtful) }
+
+    init(_ facts: ClusterFacts) {
+        members = facts.members.known ?? facts.surveyed ?? []
+        now = facts.time
         untagged =
-            unlistedLeaves + members.filter { $0.state == .left && $0.address.isEmpty }.map(\.name)
+            facts.unlistedLeaves
+            + members.filter { $0.state == .left && $0.address.isEmpty }.map(\.name)
         serving = Set(members.filter(\.isServing).map(\.name))
-        stopped = Dictionary(members.filter(\.isStopped).map { ($0.name, $0) }) { first, _ in first
-        }
-        if !stopped.isEmpty {
-            judgeSites(gateways)
+        absent = Dictionary(members.filter(\.isAbsent).map { ($0.name, $0) }) { first, _ in first }
+        let services: [ServiceFacts] = facts.services.known ?? []
+        if facts.services.known == nil { doubtful = Set(absent.keys) }
+        if !absent.isEmpty {
+            judgeSites(facts.gateways)
             for service in services {
                 let healthy: [String] = service.healthyMembers.filter(serving.contains)
                 let wanted: [String] = service.instances.map(\.member)
@@ -46,68 +50,94 @@ struct RedundancyRules {
             }
         }
         judgeGroups()
-        judgeStoppedInstances(of: services, at: now)
-        let missed: [MemberFacts] = losses.keys.sorted().compactMap { stopped[$0] }
-        findings += firstFindings(of: missed) { finding(about: $0, at: now) }
+        judgeLostInstances(of: services, from: facts.viewpoint)
+        // A death is an error already, so its effects are listed only once it lasts.
+        let missed: [MemberFacts] = losses.keys.sorted().compactMap { absent[$0] }
+        findings += firstFindings(
+            of: missed.filter { $0.isStopped || isOverdue($0.since) },
+            finding
+        )
         promises += missed.map {
             PromiseCheck(.redundancy, $0.name, .fails, summary(of: $0)).depending(
                 on: survivors[$0.name, default: []].union([$0.name])
             )
         }
-        if promises.isEmpty, !services.isEmpty || gateways?.sites.isEmpty == false {
+        if promises.isEmpty, !services.isEmpty || facts.gateways?.sites.isEmpty == false {
             let seen: String = "No stop has left a site or a service with its last member."
             promises = [PromiseCheck(.redundancy, nil, .holds, seen)]
         }
     }
 
-    /// Notes the stopped members among `wanted`, if at most one member is left.
+    private func isOverdue(_ since: Int64) -> Bool {
+        .milliseconds(now - since) >= Self.restartTime
+    }
+
+    /// Notes the absent members among `wanted`, if at most one member is left.
     private mutating func note(_ thing: String, wanted: [String], left: [String]) {
         guard left.count <= 1 else { return }
         let words: String = "\(thing) has \(Self.words(left: left))"
-        for name in Set(wanted) where stopped[name] != nil {
-            losses[name, default: []].append(words)
+        for name in Set(wanted) where absent[name] != nil {
+            if losses[name]?.contains(words) != true { losses[name, default: []].append(words) }
             survivors[name, default: []].formUnion(left)
         }
     }
 
-    /// Judges the services that have stopped at a member, whatever has become of that member.
-    private mutating func judgeStoppedInstances(of services: [ServiceFacts], at now: Int64) {
-        let idle = members.filter { !$0.tags.stoppedServices.isEmpty && !$0.tags.isRetired }
-        guard !idle.isEmpty else { return }
+    /// Judges the services that a member has lost, whatever has become of that member.
+    private mutating func judgeLostInstances(
+        of services: [ServiceFacts],
+        from viewpoint: FindingCode.Viewpoint
+    ) {
+        let losers = members.filter { !$0.tags.lostServices.isEmpty && !$0.tags.isRetired }
+        guard !losers.isEmpty else { return }
         let known = Dictionary(services.map { ($0.name, $0) }) { first, _ in first }
         var found: [FindingBody] = []
-        for member in idle {
-            for (service, seconds) in member.tags.stoppedServices.sorted(by: <) {
-                let since = Int64(seconds) * 1_000
+        for member in losers {
+            for (service, loss) in member.tags.lostServices.sorted(by: { $0.key < $1.key }) {
                 let left: [String] = known[service]?.healthyMembers.filter(serving.contains) ?? []
-                guard left.count <= 1, left != [member.name],
-                    .milliseconds(now - since) < Self.instanceMemory
-                else { continue }
-                if stopped[member.name] != nil {
+                guard left.count <= 1, left != [member.name] else { continue }
+                if absent[member.name] != nil {
                     note("the service \(service)", wanted: [member.name], left: left)
                     continue
                 }
-                let seen: String =
-                    "The service \(service) has stopped at \(member.name), and has "
-                    + "\(Self.words(left: left))."
-                promises.append(
-                    PromiseCheck(.redundancy, service, .fails, seen).depending(on: [member.name])
-                )
-                found.append(
-                    FindingBody(
-                        .redundancyLost,
-                        as: .milliseconds(now - since) >= Self.restartTime ? nil : .note,
-                        of: member.name,
-                        about: service,
-                        since: since,
-                        seen,
-                        advice: "Start it again. If it is no longer needed there, type on "
-                            + "\(member.name): pingctl services retire \(service)"
-                    )
-                )
+                let finding: FindingBody = finding(about: loss, of: service, at: member, left: left)
+                var promise = PromiseCheck(.redundancy, service, .fails, finding.summary)
+                promise.services = [service]
+                promises.append(promise.depending(on: [member.name]))
+                // Members get the finding `instance-expired` from the node of the crash.
+                if !loss.isCrash || viewpoint == .outside { found.append(finding) }
+            }
+            if member.tags.hasMoreLosses, absent[member.name] != nil {
+                doubt(member.name, "not all of its services are known")
             }
         }
         findings += firstFindings(of: found) { $0 }
+    }
+
+    private func finding(
+        about loss: ServiceLoss,
+        of service: String,
+        at member: MemberFacts,
+        left: [String]
+    ) -> FindingBody {
+        FindingBody(
+            .redundancyLost,
+            as: loss.isCrash || isOverdue(loss.time * 1_000) ? nil : .note,
+            of: member.name,
+            about: service,
+            since: loss.time * 1_000,
+            "The service \(service) has \(loss.isCrash ? "crashed" : "stopped") at "
+                + "\(member.name), and has \(Self.words(left: left)).",
+            advice: "Start it again, or read in its log why it does not start. If it is no longer "
+                + "needed there, type on \(member.name): pingctl services retire \(service)"
+        )
+    }
+
+    /// Notes an absent member that may be missed.
+    private mutating func doubt(_ name: String, _ reason: String) {
+        doubtful.insert(name)
+        guard absent[name]?.isStopped == true else { return }
+        let seen: String = "\(name) has stopped, and \(reason). Start it, or \(forgetting(name))."
+        promises.append(PromiseCheck(.redundancy, name, .unknown, seen))
     }
 
     private static func words(left: [String]) -> String {
@@ -119,7 +149,8 @@ struct RedundancyRules {
         let unlisted: [String] = gateways?.unlisted ?? all
         // A gateway whose sites are not known may serve any of them.
         let possible: [String] = unlisted.filter(serving.contains)
-        let unsure: [String] = unlisted.filter { stopped[$0] != nil }
+        let unsure: [String] = unlisted.filter { absent[$0] != nil }
+        if gateways != nil { doubtful.formUnion(possible.isEmpty ? unsure : all) }
         for (host, site) in (gateways?.sites ?? [:]).sorted(by: { $0.key < $1.key })
         where possible.isEmpty {
             let left: [String] = site.gateways.filter(serving.contains)
@@ -128,12 +159,7 @@ struct RedundancyRules {
         let left: [String] = all.filter(serving.contains)
         guard left.count > 1 else { return note("each of its sites", wanted: unsure, left: left) }
         guard gateways?.isClusterWide == true else { return }
-        promises += unsure.map { name in
-            let seen: String =
-                "\(name) has stopped, and its sites are not known. Start it, or "
-                + "\(forgetting(name))."
-            return PromiseCheck(.redundancy, name, .unknown, seen)
-        }
+        for name in unsure { doubt(name, "its sites are not known") }
     }
 
     private mutating func judgeGroups() {
@@ -148,9 +174,10 @@ struct RedundancyRules {
             let words: String = "\(name) has \(count) of \(size) expected members"
             let sentence: String = words.prefix(1).uppercased() + words.dropFirst() + "."
             let failing: [String] = group.filter(\.isFailing).map(\.name)
-            let absent: [String] = group.filter(\.isStopped).map(\.name)
-            if count < size, !absent.isEmpty {
-                for member in absent {
+            let stopped: [String] = group.filter(\.isStopped).map(\.name)
+            if count < size { doubtful.formUnion(failing) }
+            if count < size, !stopped.isEmpty {
+                for member in stopped {
                     losses[member, default: []].append(words)
                     survivors[member, default: []].formUnion(group.map(\.name))
                 }
@@ -185,19 +212,21 @@ struct RedundancyRules {
     private func summary(of member: MemberFacts) -> String {
         let all: [String] = losses[member.name] ?? []
         let rest: String = all.count > 2 ? " The same holds for \(all.count - 2) more." : ""
-        return "\(member.name) \(member.state == .left ? "has stopped" : "is stopping"), so "
+        let end: String =
+            member.state == .dead
+            ? "is dead" : member.state == .left ? "has stopped" : "is stopping"
+        return "\(member.name) \(end), so "
             + "\(all.prefix(2).joined(separator: ", and ")).\(rest)"
     }
 
-    private func finding(about member: MemberFacts, at now: Int64) -> FindingBody {
-        let hasLeft: Bool = member.state == .left
-        let isOverdue: Bool = hasLeft && .milliseconds(now - member.since) >= Self.restartTime
+    private func finding(about member: MemberFacts) -> FindingBody {
+        let hasEnded: Bool = member.state != .alive
         let removal: String? = member.program().removal(of: member.name)
         return FindingBody(
             .redundancyLost,
-            as: isOverdue ? nil : .note,
+            as: hasEnded && isOverdue(member.since) ? nil : .note,
             of: member.name,
-            since: hasLeft ? member.since : nil,
+            since: hasEnded ? member.since : nil,
             summary(of: member),
             advice: "Start it again, or read in its log why it does not start. If it is gone for "
                 + "good, \(removal.map { "remove it with \($0)" } ?? forgetting(member.name))."

@@ -9,8 +9,12 @@ import TextForms
 
 /// Turns the roster and its services into facts, for a node and for an observer.
 extension MemberSnapshot {
-    func facts(with tags: ParsedTags) -> [MemberFacts] {
-        tags.of(self).map { MemberFacts($0, isLocal: isLocal($0), tags: $1) }
+    func facts(with tags: ParsedTags, ownLosses: [String: ServiceLoss] = [:]) -> [MemberFacts] {
+        tags.of(self).map { member, tags in
+            var facts = MemberFacts(member, isLocal: isLocal(member), tags: tags)
+            if isLocal(member) { facts.tags.lostServices = ownLosses }
+            return facts
+        }
     }
 }
 

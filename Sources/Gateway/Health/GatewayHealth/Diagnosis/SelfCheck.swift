@@ -45,12 +45,15 @@ struct SelfCheck: Sendable {
         var tags = ParsedTags()
         /// The members that left before this node joined, and whose tags it does not know.
         var unlistedLeaves: [String] = []
+        /// This node's losses, of which its tag may have only some.
+        var losses: [String: ServiceLoss] = [:]
+        let time: Instant = MonotonicClock.now
 
         /// Returns this node's facts; `areTested` says that `links` come from the doctor's test.
         func facts(links: [FindingBody], areTested: Bool) -> ClusterFacts {
             var facts = ClusterFacts(from: .inside)
             let suspects: [MemberFacts] = report.unlistedSuspects.map { MemberFacts($0) }
-            facts.members = .known(roster.facts(with: tags) + suspects)
+            facts.members = .known(roster.facts(with: tags, ownLosses: losses) + suspects)
             facts.unlistedLeaves = unlistedLeaves
             facts.time = WallClock.microseconds / 1_000
             let lastAnswer: Instant? = report.links.values.compactMap(\.lastAnswer).max()
@@ -159,7 +162,8 @@ struct SelfCheck: Sendable {
             queues: await ownQueues,
             gateways: await sites.gateways,
             tags: access.roster.tags,
-            unlistedLeaves: history.unlistedLeaves
+            unlistedLeaves: history.unlistedLeaves,
+            losses: expected.losses
         )
     }
 

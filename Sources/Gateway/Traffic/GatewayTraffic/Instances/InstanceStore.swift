@@ -12,6 +12,8 @@ import Synchronization
 package final class InstanceStore: Sendable {
     /// The id in the row of a loss that stands for a stop of its service.
     private static let stopID: InstanceID? = InstanceID("stopped-by-its-supervisor")
+    /// The id in the row of a crashed instance whose own id is in use again.
+    private static let crashID: InstanceID? = InstanceID("of-an-earlier-start")
 
     private let journal: JournalStore
     /// The rows as they are once all writes have succeeded.
@@ -77,12 +79,11 @@ package final class InstanceStore: Sendable {
             }
         }
         for (name, row) in stored where row.isLoss {
-            let seconds = Int64(clamping: row.number)
-            if name.id == Self.stopID {
-                table.expired.noteStop(of: name.service, at: seconds)
-            } else {
-                table.expired.restore(name, lostAt: seconds, at: now)
-            }
+            let ending: InstanceLosses.Ending = name.id == Self.stopID ? .stop : .crash(name.id)
+            table.losses.add(
+                .init(ending: ending, time: Int64(clamping: row.number)),
+                of: name.service
+            )
         }
     }
 
@@ -90,13 +91,14 @@ package final class InstanceStore: Sendable {
     func save(_ table: InstanceTable) {
         var wanted: [InstanceName: StoredInstance] = [:]
         for instance in table.all { wanted[instance.name] = Self.row(of: instance) }
-        let losses: [(ServiceName, InstanceID?, Int64)] =
-            table.expired.latest.map { ($0, $1.id, $1.unixSeconds) }
-            + table.expired.stops.map { ($0, Self.stopID, $1) }
-        for case (let service, let id?, let seconds) in losses
-        where wanted[InstanceName(service, id)] == nil {
+        for (service, loss) in table.losses.byService {
+            let id: InstanceID? =
+                if case .crash(let id) = loss.ending {
+                    wanted[InstanceName(service, id)] == nil ? id : Self.crashID
+                } else { Self.stopID }
+            guard let id else { continue }
             var row = StoredInstance(service: service.text, id: id.text)
-            row.number = UInt64(clamping: seconds)
+            row.number = UInt64(clamping: loss.time)
             wanted[InstanceName(service, id)] = row
         }
         rows.withLock { rows in

@@ -11,7 +11,7 @@ struct InstanceTable: Sendable {
     private var services: [ServiceName: [InstanceID: LocalInstance]] = [:]
     /// What requests need of `services`; a change of a service removes its entry.
     private var choices: [ServiceName: InstanceChoice] = [:]
-    var expired = ExpiredInstances()
+    var losses = InstanceLosses()
 
     subscript(name: InstanceName) -> LocalInstance? {
         get { services[name.service]?[name.id] }
@@ -96,14 +96,14 @@ struct InstanceTable: Sendable {
     /// The doctor reads this before it reads the instances. Without the overlap, an expiry between
     /// the two would show in neither.
     func unrenewed(at now: Instant) -> [ServiceName: InstanceID] {
-        var lost: ExpiredInstances = expired
+        var table: InstanceTable = self
         for instance in all {
             guard case .failing = instance.shown, let expiry = instance.expiry,
                 let renewal = instance.registered?.last, expiry <= now + (expiry - renewal) / 3
             else { continue }
-            lost.note(instance, among: instances(of: instance.name.service), at: now)
+            table.noteEnd(of: instance.name, hasCrashed: true, hasServed: true, at: now)
         }
-        return lost.ids
+        return table.losses.crashed
     }
 
     // MARK: Changes
@@ -149,7 +149,7 @@ struct InstanceTable: Sendable {
         try factory.settings.checkRegistration(of: registration.definition)
         try define(registration.definition, registration, after: [], factory)
         guard var instance = self[name] else { return }
-        if former == nil { expired.forget(name.service) }
+        if former == nil { instance.servedSince = nil }
         instance.registered = (former?.registered?.first ?? now, now)
         instance.expiry = registration.timeToLive.map { now + $0 }
         instance.isReplacing =
@@ -217,18 +217,28 @@ struct InstanceTable: Sendable {
         self[name] = instance
     }
 
-    /// Remembers that an instance is about to go, and not on purpose.
-    mutating func noteLoss(of name: InstanceName, at now: Instant) {
-        guard let instance = self[name] else { return }
-        expired.note(instance, among: instances(of: name.service), at: now)
-    }
-
-    /// Remembers that the node's last instance of a service is about to go, and is expected back.
-    mutating func noteStop(of name: InstanceName) {
-        guard let instance = self[name], isAlone(name), instance.replacedBy == nil,
-            instance.drain != .removed, instance.drain != .asked(persists: true)
-        else { return }
-        expired.noteStop(of: name.service, at: WallClock.seconds)
+    /// Remembers that an instance is about to go, and is expected back.
+    ///
+    /// - `hasServed`: whether it counts as a loss even if this node has never seen it healthy.
+    mutating func noteEnd(of name: InstanceName, hasCrashed: Bool, hasServed: Bool, at now: Instant)
+    {
+        guard let instance = self[name], instance.isWanted else { return }
+        // Another instance makes up for this one only if it has been healthy.
+        let others: [Instant] = instances(of: name.service)
+            .filter { $0.name != name && $0.isWanted }.compactMap(\.servedSince)
+        let isCrash: Bool = hasCrashed && instance.drain == nil
+        guard hasServed || instance.servedSince != nil else {
+            if isCrash, others.isEmpty {
+                losses.countCrash(of: name.service, hadServed: false, at: now)
+            }
+            return
+        }
+        // A registration may expire long after its successor has come.
+        let renewal: Instant = instance.registered?.last ?? now
+        guard isCrash ? others.allSatisfy({ $0 <= renewal }) : others.isEmpty else { return }
+        if isCrash { losses.countCrash(of: name.service, hadServed: true, at: now) }
+        let ending: InstanceLosses.Ending = isCrash ? .crash(name.id) : .stop
+        losses.add(.init(ending: ending, time: WallClock.seconds), of: name.service)
     }
 
     /// Does what follows from the checks, the open requests and the time.
@@ -236,7 +246,7 @@ struct InstanceTable: Sendable {
         for instance in all {
             if instance.next != nil { self[instance.name]?.switchAddress(at: now) }
             guard let expiry = instance.expiry, expiry <= now else { continue }
-            noteLoss(of: instance.name, at: now)
+            noteEnd(of: instance.name, hasCrashed: true, hasServed: true, at: now)
             remove(instance.name, streamsEnd: now + Registration.standardStreamTime)
         }
         for instance in all where instance.isReplacing && instance.isConfirmed {
@@ -253,6 +263,10 @@ struct InstanceTable: Sendable {
         }
         for var instance in all {
             instance.refresh()
+            if instance.servedSince == nil, instance.shown == .healthy {
+                instance.servedSince = now
+                losses.noteHealth(of: instance.name.service)
+            }
             // The client that renews a replaced instance has to learn of that, and removes it.
             let isReplaced: Bool =
                 instance.replacedBy != nil && instance.isRegistered && instance.expiry == nil

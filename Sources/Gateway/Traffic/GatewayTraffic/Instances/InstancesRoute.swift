@@ -57,10 +57,18 @@ package struct InstancesRoute: Sendable {
     }
 
     private func remove(_ request: Request) throws(Problem) -> Handling {
-        try request.query.allow("timeout", "endStreams", "crashed", "stopping", "expected")
+        try request.query.allow(
+            "timeout",
+            "endStreams",
+            "crashed",
+            "stopping",
+            "expected",
+            "served"
+        )
         let isExpectedBack: Bool = try request.query.flag("expected") == true
         let isStopping: Bool = try request.query.flag("stopping") == true
         let hasCrashed: Bool = try request.query.flag("crashed") == true
+        let hasServed: Bool = try request.query.flag("served") ?? true
         let timeout: Duration = try .timeout(request.query.single("timeout") ?? "30s")
         let streamTime: Duration =
             try request.query.single("endStreams").map(Registration.streamTime)
@@ -69,8 +77,14 @@ package struct InstancesRoute: Sendable {
         let before: OwnInstanceBody = try body(of: name, isStored: nil)
         try services.change { table, _ throws(Problem) in
             guard table[name]?.isRegistered != false else { throw .instanceOfSettings(name) }
-            if hasCrashed { table.noteLoss(of: name, at: MonotonicClock.now) }
-            if isExpectedBack { table.noteStop(of: name) }
+            if hasCrashed || isExpectedBack {
+                table.noteEnd(
+                    of: name,
+                    hasCrashed: hasCrashed,
+                    hasServed: hasServed,
+                    at: MonotonicClock.now
+                )
+            }
             if isStopping {
                 for application in table[name]?.applications ?? [] { application.noteStopping() }
             }

@@ -43,6 +43,8 @@ struct LocalInstance: Sendable {
     var expiry: Instant?
     /// When a client registered the instance, and when it last renewed that.
     var registered: (first: Instant, last: Instant)?
+    /// When the instance was first healthy; `nil` if it has not been since the node's start.
+    var servedSince: Instant?
     /// The applications of former addresses, until their last request.
     private var former: [Application] = []
     /// `state` as it was last announced, and since when it holds.
@@ -63,6 +65,8 @@ struct LocalInstance: Sendable {
     var applications: [Application] { former + [serving, next].compactMap { $0?.application } }
     var hasFormerRequests: Bool { !former.isEmpty }
     var replacedBy: InstanceID? { if case .replaced(let id) = drain { id } else { nil } }
+    /// False if an operator or a deploy has taken the instance out for good.
+    var isWanted: Bool { drain == nil || drain == .asked(persists: false) }
     /// Whether the instance takes requests at its latest address, by its present check.
     var isConfirmed: Bool { drain == nil && next == nil && serving.isConfirmed }
 

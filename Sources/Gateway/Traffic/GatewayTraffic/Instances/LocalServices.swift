@@ -138,18 +138,11 @@ package final class LocalServices: NodeFeature {
         }
     }
 
-    /// Changes what is remembered of lost and stopped instances.
-    func changeLosses<Value: Sendable>(_ body: (inout ExpiredInstances) -> Value) -> Value {
-        state.withLock { state in
-            let former: ExpiredInstances = state.table.expired
-            let result: Value = body(&state.table.expired)
-            let next: ExpiredInstances = state.table.expired
-            if next.stops != former.stops { announcer.announce(stops: next.stops) }
-            if next.latest != former.latest || next.stops != former.stops {
-                store?.save(state.table)
-            }
-            return result
-        }
+    /// Ends the loss of a service at the operator's word; returns whether there was one.
+    func retire(_ service: ServiceName) -> Bool {
+        var wasLost: Bool = false
+        try? change { table, _ in wasLost = table.losses.retire(service) }
+        return wasLost
     }
 
     /// Registers an instance, or renews it; returns whether it is new.
@@ -228,8 +221,8 @@ package final class LocalServices: NodeFeature {
         table.advance(to: now)
         let offers: [ServiceOffer] = table.offers(gossipHost: settings.gossipHost)
         if offers != state.announced { try announcer.announce(offers) }
-        if table.expired.stops != state.table.expired.stops {
-            announcer.announce(stops: table.expired.stops)
+        if table.losses.byService != state.table.losses.byService {
+            announcer.announce(losses: table.losses.facts)
         }
         InstanceLog(logger: logger).logChanges(from: state.table, to: table, at: now)
         store?.save(table)

@@ -42,30 +42,29 @@ package final class ExpectedServices: NodeFeature {
         try request.query.allow()
         try request.requireNoMembers(of: "a retirement")
         let name = try InstancesRoute.service(in: request)
-        let wasLost = services.changeLosses { $0.retire(name) }
-        return Response(json: RetirementBody(service: name.text, retired: wasLost))
+        return Response(json: RetirementBody(service: name.text, retired: services.retire(name)))
     }
 
     /// Whether this node has sites or forwards.
     package var hasUsers: Bool { !sites.given.publications.isEmpty || !forwarder.forwards.isEmpty }
+
+    /// All losses of this node; its tag has only the newest.
+    package var losses: [String: ServiceLoss] { services.table.losses.facts }
 
     /// One for each service that is expected, or has an instance here; sorted by name.
     package var all: [ServiceExpectation] {
         let now = MonotonicClock.now
         let catalog = roster.servicesSoFar
         var found = namedInSettings(catalog, at: now)
-        let losses = services.changeLosses { losses in
-            losses.age(to: now) { catalog.has($0) != true }
-            return losses.recent(at: now)
-        }
+        let crashes = services.table.losses.recentCrashes(at: now)
         let lost = services.expired
         // A count is there before the first crash, so that a rate can begin at zero.
         let own = services.table.all.map(\.name.service).filter { $0 != .upstream }
-        for name in Set(own).union(losses.keys).union(lost.keys) {
+        for name in Set(own).union(crashes.keys).union(lost.keys) {
             var expectation = found[name] ?? ServiceExpectation(name.text)
             expectation.lostInstance = lost[name]?.text
             expectation.isEmptied = lost[name] != nil && catalog.has(name) == false
-            expectation.crashes = losses[name, default: []].map { now - $0 }
+            expectation.crashes = crashes[name, default: []].map { now - $0 }
             found[name] = expectation
         }
         return found.sorted { $0.key.text < $1.key.text }.map(\.value)
