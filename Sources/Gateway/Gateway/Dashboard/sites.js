@@ -38,6 +38,16 @@ const sites = (() => {
     return item;
   };
 
+  /* No gateway counts the requests of a site whose gateways are dead, but a finding names it. */
+  const unserved = traffic => findings().filter(({ code, subject }) => code === "site-down"
+    && !traffic.sites.some(({ site }) => site.split("/")[0] === subject))
+    .map(({ subject, summary }) => ({ name: subject, seen: summary, state: ["dead", "down"] }));
+
+  const unservedItem = ({ name, seen }) => make("li", {}, make("details", {},
+    make("summary", {}, make("span", { class: "badge dead" }, "down"),
+      make("strong", { class: "mono" }, shown(name, 120))),
+    make("div", {}, make("p", {}, shown(seen, LIMITS.text)))));
+
   /* `list` has the services; `isComplete` says that the instances of all members are known. */
   const show = (list, isComplete, traffic) => {
     if (traffic === null) {
@@ -52,8 +62,12 @@ const sites = (() => {
     });
     const rank = ({ state: [tone] }) => rankOfTone(tone);
     const silent = [...traffic.notKnown, ...traffic.sitesNotKnown];
+    const lost = unserved(traffic).slice(0, LIMITS.sites);
+    const states = [...lost, ...all].map(each => each.state);
     // Sites that were shown do not vanish with their gateways.
-    if (all.length > 0 || silent.length + countMissing() === 0) $("sites").hidden = all.length === 0;
+    if (states.length > 0 || silent.length + countMissing() === 0) {
+      $("sites").hidden = states.length === 0;
+    }
     put($("sites-note"), [
       all.length > 0 ? "requests of the last minute, at all gateways" : "no gateway answers",
       silent.length > 0 ? `the sites of ${someNames(silent)} are not known` : "",
@@ -63,9 +77,9 @@ const sites = (() => {
       const key = JSON.stringify([each.site.site, each.site.figures.service]);
       return [key, siteItem(key, each, traffic)];
     }));
-    $("site-list").replaceChildren(...items.values());
+    $("site-list").replaceChildren(...lost.map(unservedItem), ...items.values());
     overview.set("sites", $("sites").hidden ? null
-      : { label: "Sites", states: all.length > 0 ? all.map(each => each.state) : undefined });
+      : { label: "Sites", states: states.length > 0 ? states : undefined });
   };
 
   return { show };

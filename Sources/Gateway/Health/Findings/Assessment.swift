@@ -228,8 +228,10 @@ extension [FindingBody] {
         }
     }
 
-    /// The most severe first, otherwise in the same order.
+    /// The most severe first, otherwise in the same order; a lost site comes before its cause.
     package var bySeverity: [FindingBody] {
-        filter(\.isError) + filter { !$0.isError && !$0.isNote } + filter(\.isNote)
+        let errors: [FindingBody] = filter(\.isError)
+        return errors.filter { $0.kind == .siteDown } + errors.filter { $0.kind != .siteDown }
+            + filter { !$0.isError && !$0.isNote } + filter(\.isNote)
     }
 }

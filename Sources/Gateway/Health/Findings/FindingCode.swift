@@ -37,6 +37,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
 
     // MARK: Services
 
+    case siteDown = "site-down"
     case serviceDown = "service-down"
     case serviceMissing = "service-missing"
     case sitesDiffer = "sites-differ"
@@ -171,7 +172,7 @@ extension FindingCode {
     /// Whether every node finds this by itself, from gossip, so that no member has to tell it.
     var isSeenByAll: Bool {
         switch self {
-        case .flapping, .crashLoop, .serviceDown, .instanceFailing, .checkRedirected,
+        case .flapping, .crashLoop, .siteDown, .serviceDown, .instanceFailing, .checkRedirected,
             .newAddressFailing, .recordRefused:
             true
         default: false
@@ -194,7 +195,9 @@ extension FindingCode {
             .isolated, .memberSuspect, .memberFailed, .notJoined, .split, .viewsDiffer,
             .partialView:
             .members
-        case .sitesDiffer, .certificateFailing, .certificateImpossible, .certificateUntrusted: .site
+        case .siteDown, .sitesDiffer, .certificateFailing, .certificateImpossible,
+            .certificateUntrusted:
+            .site
         case .serviceDown, .serviceMissing, .serviceCrashing, .serviceHanging, .instanceFailing,
             .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing,
             .newAddressFailing, .recordRefused:
@@ -244,7 +247,9 @@ extension FindingCode {
         case .memberFailed: Row(.error, from: [.inside, .outside])
         case .linkBroken: Row(.warning, from: [.outside])
         case .findingsMissing: Row(.warning)
-        case .redundancyLost: Row(.warning, from: [.inside, .outside])
+        case .redundancyLost:
+            Row(.warning, from: [.inside, .outside], causes: [.atAnyMember(.isolated)])
+        case .siteDown: Row(.error, causes: [.atAnyMember(.isolated)])
         case .serviceDown: Row(.error, from: [.inside, .outside])
         case .instanceFailing: Row(.warning, from: [.inside, .outside])
         case .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing: Row(.warning)

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayAPI
+
 /// The sites of the cluster's gateways, and what each gateway has checked of its own.
 package struct GatewayFacts: Sendable {
     /// Why a visitor of a host does not get the application's page; the raw value is on the wire.
@@ -65,6 +67,31 @@ package struct GatewayFacts: Sendable {
         ]
     }
 
+    /// Names the sites that a death has left without a gateway.
+    func findings(among members: [MemberFacts]) -> [FindingBody] {
+        let dead: [MemberFacts] = members.filter { $0.state == .dead && $0.tags.isGateway }
+        guard !dead.isEmpty else { return [] }
+        let present = Set<String>(members.filter { !$0.isAbsent }.map(\.name))
+        // A gateway whose sites are not known may serve any of them.
+        guard present.isDisjoint(with: unlisted) else { return [] }
+        let lost: [(host: String, dead: [MemberFacts])] = sites.compactMap { host, site in
+            let own: [MemberFacts] = dead.filter { site.gateways.contains($0.name) }
+            return own.isEmpty || !present.isDisjoint(with: site.gateways) ? nil : (host, own)
+        }
+        return firstFindings(of: lost.sorted { $0.host < $1.host }) { host, dead in
+            let names: [String] = dead.map(\.name)
+            return FindingBody(
+                .siteDown,
+                about: host,
+                since: dead.map(\.since).max(),
+                "No gateway serves \(host): \(names.inWords) "
+                    + "\(dead.count == 1 ? "is" : "are") dead.",
+                advice: "Start \(names[0]) again, or publish the site at another node. If the site "
+                    + "is no longer needed, \(forgetting(names[0]))."
+            )
+        }
+    }
+
     func promises(among members: [MemberFacts]) -> [PromiseCheck] {
         let failing = Set<String>(members.filter(\.isFailing).map(\.name))
         var all: [PromiseCheck] = sites.sorted { $0.key < $1.key }.compactMap { host, site in
@@ -87,10 +114,12 @@ package struct GatewayFacts: Sendable {
     private func observe(_ host: String, at gateways: [String], failing: Set<String>)
         -> (PromiseCheck.Observation, String)
     {
-        if let failed = gateways.first(where: failing.contains) {
-            return (.fails, "\(failed), a gateway of \(host), does not answer.")
-        }
         let asked: [String] = gateways.filter { reports[$0] != nil }
+        if let failed = gateways.first(where: failing.contains) {
+            return asked.allSatisfy(failing.contains)
+                ? (.fails, "No gateway serves \(host): \(failed) does not answer.")
+                : (.fails, "\(failed), a gateway of \(host), does not answer.")
+        }
         guard !asked.isEmpty else { return (.fails, "No gateway serves \(host).") }
         let faults: [(gateway: String, fault: Fault)] = asked.compactMap { gateway in
             guard case .checked(let faults) = reports[gateway] else { return nil }
