@@ -159,8 +159,9 @@ import Wire
         #expect(replaces(old, member(new, "10.0.0.2:1")))
         #expect(!replaces(old, member(new, "10.0.0.1:2")))
         #expect(!replaces(old, member(new, "10.0.0.2:1", since: 0)))
-        #expect(!replaces(old, member(new, "10.0.0.1:1"), .serf))
-        #expect(!replaces("loki-0", member("loki-1", "10.0.0.1:1")))
+        #expect(!replaces(old, member(new, "10.0.0.2:1"), .serf))
+        #expect(replaces("loki-0", member("loki-1", "10.0.0.1:1")))
+        #expect(!replaces("loki-0", member("loki-1", "10.0.0.2:1")))
         let (first, second) = (
             String(repeating: "0A", count: 13), String(repeating: "0B", count: 13)
         )

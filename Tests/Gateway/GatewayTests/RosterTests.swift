@@ -136,7 +136,8 @@ import Testing
         TestScope.atEnd { await journal.close() }
         let before = try await MemberHistory.keeping(in: journal)
         for name in ["db", "gone", "web"] {
-            before.hear(.changed(.joined(Member(name, meta: #"{"a":1}"#)), isSelf: false))
+            let member = Member(name, meta: #"{"a":1}"#, port: name == "db" ? 7_950 : 7_947)
+            before.hear(.changed(.joined(member), isSelf: false))
         }
         before.hear(.left("gone"))
         await before.save()

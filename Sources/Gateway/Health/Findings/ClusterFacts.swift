@@ -61,7 +61,7 @@ package struct MemberFacts: Sendable {
         case alive, suspect, dead, left
     }
 
-    let name: String
+    package let name: String
     /// The gossip address: `ip:port`; empty if only the name is known.
     let address: String
     let state: State

@@ -171,6 +171,24 @@ struct MemberRules: Sendable {
     }
 }
 
+extension [MemberFacts] {
+    /// The dead members of other programs whose address a living one of that kind has now.
+    ///
+    /// Alertmanager and dskit draw a name at each start, so the old name would stay dead for days.
+    /// Serf's agents list a failed member by themselves, so it is not hidden here.
+    package var replaced: Set<String> {
+        let dead: [MemberFacts] = filter { $0.state == .dead && !$0.address.isEmpty }
+        guard !dead.isEmpty else { return [] }
+        let living = Dictionary(grouping: filter { $0.state == .alive }, by: \.address)
+        return Set(
+            dead.filter { old in
+                living[old.address]?.contains { $0.program() == .other } == true
+                    && old.program() == .other
+            }.map(\.name)
+        )
+    }
+}
+
 extension MemberFacts {
     fileprivate var host: String { HostPort(authority: address).host }
 }

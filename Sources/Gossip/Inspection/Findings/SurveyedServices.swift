@@ -11,7 +11,7 @@ extension ClusterSurvey {
     /// A table does not say since when a member has its state, so that counts from now.
     var memberFacts: [MemberFacts] {
         let now: Int64 = latest
-        return members.map { entry in
+        let all: [MemberFacts] = members.map { entry in
             let member: ListedMember = entry.member
             let state: MemberFacts.State =
                 switch member.state {
@@ -30,6 +30,8 @@ extension ClusterSurvey {
             facts.evidence = ["It is \(state) for \(names(of: witnesses))."]
             return facts
         }
+        let replaced: Set<String> = all.replaced
+        return all.filter { !replaced.contains($0.name) }
     }
 
     var services: Collected<[ServiceFacts]> {

@@ -72,7 +72,7 @@ import Testing
     @Test func `a node that knows a death only from another asks that one for the cause`()
         async throws
     {
-        let members = [Member("db-1", .dead), Member("node1"), Member("web2")]
+        let members = [Member("db-1", .dead, port: 7_950), Member("node1"), Member("web2")]
         let facts = ["db-1": [MemberObservation.Fact.declaredDead(by: "web2")]]
         let alone = try await Self.status(members, facts)
         #expect(alone.findings.map(\.code) == ["reported-by-others"])
@@ -92,7 +92,9 @@ import Testing
     }
 
     @Test func `a node that hears nobody any more names itself, and not all others`() async throws {
-        let members = [Member("db-1", .dead), Member("node1"), Member("web2", .suspect)]
+        let members = [
+            Member("db-1", .dead, port: 7_950), Member("node1"), Member("web2", .suspect),
+        ]
         let silent = MemberCauseTests.missed(.timedOut)
         let status = try await Self.status(members, ["db-1": [silent], "web2": [silent]])
         #expect(status.findings.map(\.code) == ["isolated"])
@@ -105,7 +107,7 @@ import Testing
 
     @Test func `a thousand dead members make a short answer`() async throws {
         let members =
-            (0..<1_000).map { Member("db-\(1_000 + $0)", .dead) } + [Member("node1")]
+            (0..<1_000).map { Member("db-\(1_000 + $0)", .dead, port: 7_950) } + [Member("node1")]
             + [Member("web2")]
         let facts = Dictionary(
             uniqueKeysWithValues: members.prefix(1_000).map {

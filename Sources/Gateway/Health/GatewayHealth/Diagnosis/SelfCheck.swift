@@ -167,6 +167,14 @@ struct SelfCheck: Sendable {
         )
     }
 
+    private func removeReplacedMembers() {
+        let listed: MemberSnapshot = access.roster.soFar.snapshot
+        for name in Successors().replaced(among: listed.members)
+        where history.remove(name, from: listed) == .removed {
+            access.node.abandon(name)
+        }
+    }
+
     private func addOwnParts(to facts: inout NodeFacts) {
         facts.traffic.standbys = services.failingStandbys
         facts.isBufferHanging = gateways.isBufferHanging
