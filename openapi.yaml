@@ -3941,6 +3941,7 @@ paths:
         alive but in trouble, and for everything that is down, full, failing or slow at any member.
         Each says what happened, since when, why, and what to do. Members with the same trouble
         share a finding. `docs/operate/findings.md` explains the promises and each code.
+        A node that is too busy answers with what it knew last; `unchecked` then has the age.
       tags: [cluster]
       parameters:
         - name: local

@@ -81,9 +81,7 @@ struct ServedNode {
         host: String? = "localhost",
         body: [UInt8]? = nil
     ) throws -> TestResponse {
-        try .patient(to: requestLine) {
-            try open(requestLine, fields: fields, host: host, body: body).lastResponse()
-        }
+        try open(requestLine, fields: fields, host: host, body: body).lastResponse()
     }
 
     /// What `curl -d BODY …/send` sends, when no type is given.

@@ -63,14 +63,6 @@ import Testing
         }
     }
 
-    @Test(arguments: [("GET /status?local=true", 200), ("GET /doctor", 200), ("POST /send", 503)])
-    func `only a self-check that came too late is asked for again`(line: String, status: Int) throws
-    {
-        let late = TestResponse(status: 503, body: #"{"code":"node-unresponsive"}"#)
-        var responses = [late, late, TestResponse(status: 200, body: "{}")]
-        #expect(try TestResponse.patient(to: line) { responses.removeFirst() }.status == status)
-    }
-
     @Test func `a program gets no descriptor of another test`() throws {
         // Not closed on exec, so the program would keep what it got.
         let other = dup(STDERR_FILENO)

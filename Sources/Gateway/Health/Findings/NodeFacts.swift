@@ -45,7 +45,9 @@ package struct NodeFacts: Sendable {
     package var delayedAlertmanagers: Int = 0
     /// Whether the roster is complete.
     package var knowsMembers: Bool = true
-    /// The bound address, if the machine does not have it any more.
+    /// How old these facts are, if the node was too slow to renew them.
+    package var age: Duration?
+    /// The bound or the announced address, if the machine does not have it any more.
     package var lostAddress: String?
     package var uptime: Duration = .zero
     package var healthScore: Int = 0

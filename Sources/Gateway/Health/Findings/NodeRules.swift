@@ -47,6 +47,13 @@ enum NodeRules {
     static func uncheckedWork(_ node: NodeFacts) -> [String] {
         var gaps = CertificateRules(node).unchecked + ExpectationRules(node: node).unchecked
         gaps += TrafficRules(node: node).unchecked + QueueRules.standstills(node)
+        if !node.knowsMembers { gaps.append("\(node.name) does not know all members yet.") }
+        if let age = node.age {
+            gaps.append(
+                "\(node.name) is too busy to check itself, or hangs; what it tells is "
+                    + "\(roughly(age)) old."
+            )
+        }
         if !node.droppedTags.isEmpty {
             gaps.append(
                 "The tags of \(node.name) leave no room for "
@@ -163,7 +170,7 @@ enum NodeRules {
             FindingBody(
                 .addressLost,
                 of: node.name,
-                "\(node.name) listens on \(address), but its machine has lost that address.",
+                "\(node.name) uses the address \(address), which its machine has lost.",
                 advice: "Give the machine the address again, or restart pingd with the new one."
             )
         ]

@@ -175,11 +175,23 @@ import Testing
         }
     }
 
-    @Test func `a node whose thread hangs says so, instead of nothing`() async throws {
+    @Test func `a node whose thread hangs tells what it knew last, and is not well`() async throws {
         try await ServedNode.run { served in
+            #expect(try served.ask("GET /status").decoded(StatusBody.self).ok)
             served.node.script.withLock { $0.answersReports = false }
+            let status: StatusBody = try served.ask("GET /status").decoded()
+            #expect(status.verdict == "unknown" && status.node.name == "node1")
+            #expect(status.unchecked?.joined().contains("node1 is too busy") == true)
+            #expect(try #require(status.promises?.last).ageSeconds >= 2)
+        }
+    }
+
+    @Test func `a node whose thread has never answered has nothing to tell`() async throws {
+        let node = ScriptedNode()
+        node.script.withLock { $0.answersReports = false }
+        try await ServedNode.run(node) { served in
             for path in ["/status", "/doctor"] {
-                let answer = try served.open("GET \(path)").lastResponse()
+                let answer = try served.ask("GET \(path)")
                 #expect(answer.status == 503)
                 #expect(try answer.decoded(ProblemBody.self).code == "node-unresponsive")
             }

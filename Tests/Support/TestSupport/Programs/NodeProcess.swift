@@ -78,10 +78,8 @@ package final class NodeProcess: Sendable {
         fields: [String] = ["Content-Type: application/json"],
         body: String = ""
     ) throws -> TestResponse {
-        try .patient(to: line) {
-            try TestConnection(httpAddress, request: line, fields: fields, body: Array(body.utf8))
-                .lastResponse()
-        }
+        try TestConnection(httpAddress, request: line, fields: fields, body: Array(body.utf8))
+            .lastResponse()
     }
 
     /// Returns as soon as it has that many living members, itself included.

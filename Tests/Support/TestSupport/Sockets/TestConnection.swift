@@ -222,21 +222,6 @@ package struct TestResponse: Equatable, Sendable {
         }
     }
 
-    /// The response to a request, which `ask` sends again if the node's self-check came too late.
-    ///
-    /// `status` and `doctor` give the node's thread one second, which a busy machine may not.
-    package static func patient(to line: String, _ ask: () throws -> Self) throws -> Self {
-        var response: Self = try ask()
-        guard line.contains(/\/(status|doctor)\b/) else { return response }
-        try eventually("the node to answer \(line) in time") {
-            guard response.status == 503, response.body.contains("node-unresponsive") else {
-                return true
-            }
-            response = try ask()
-            return false
-        }
-        return response
-    }
 }
 
 private struct HeadLines {

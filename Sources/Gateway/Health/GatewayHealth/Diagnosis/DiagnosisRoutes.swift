@@ -56,7 +56,8 @@ package struct DiagnosisRoutes: NodeFeature {
             gateways: gateways,
             certificates: certificates,
             tokens: tokens,
-            editor: editor
+            editor: editor,
+            nodeProbe: NodeProbe(access)
         )
         findings = OwnFindings(selfCheck, editor: editor)
         timer = SelfCheckTimer(findings, interval: settings.selfCheckInterval)
@@ -90,6 +91,7 @@ package struct DiagnosisRoutes: NodeFeature {
     /// Begins to sample the counters whose growth is a finding, and the regular self-checks.
     package func start() {
         selfCheck.recent.follow(selfCheck.access, selfCheck.counts)
+        selfCheck.nodeProbe.start()
         timer.start()
     }
 }

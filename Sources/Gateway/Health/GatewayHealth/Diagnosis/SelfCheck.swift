@@ -60,7 +60,7 @@ struct SelfCheck: Sendable {
             if let lastAnswer, !roster.otherLiveMembers.isEmpty {
                 facts.gossipAge = MonotonicClock.now - lastAnswer
             }
-            facts.reportAge = reports?.age ?? .zero
+            facts.reportAge = max(reports?.age ?? .zero, node.age ?? .zero)
             facts.unseen = reports?.unseen ?? []
             facts.gateways = gateways
             facts.services = services
@@ -83,7 +83,7 @@ struct SelfCheck: Sendable {
 
     /// Members that have fallen silent within this time may explain a poor health score.
     private static let silenceMemory: Int64 = 5 * 60_000
-    /// How long the node's thread, and the journal's, may take to answer.
+    /// How long the journal's thread may take to answer.
     private static let timeout = Duration.seconds(1)
     /// The time after which a late journal is an error; until then its state is not known.
     private static let hangTime = Duration.seconds(3)
@@ -105,17 +105,19 @@ struct SelfCheck: Sendable {
     let certificates: CertificateDriver
     let tokens: RefusedTokens
     let editor: MetadataEditor
+    let nodeProbe: NodeProbe
     private let probe = JournalProbe()
 
     func run() async throws(Problem) -> Result {
-        guard let answer = await Self.answer({ access.report($0) }) else { throw .nodeNotReached }
-        guard let report = answer else { throw .nodeStopped }
+        let (report, reportAge) = try await nodeProbe.ask()
+        removeReplacedMembers()
         let now = WallClock.microseconds / 1_000
         let roster = access.roster.soFar
         let troubles = MemberWatch(history: history, report, at: now).troubles(in: roster)
         let readings = counts.now(with: report)
         let readiness = access.node.readiness
-        var statistics = Self.processFacts(report)
+        var statistics = processFacts(report)
+        statistics.age = reportAge
         statistics.add(readiness)
         statistics.knowsMembers = roster.isComplete
         statistics.hasSilentMembers = troubles.contains {
@@ -184,10 +186,10 @@ struct SelfCheck: Sendable {
         facts.damagedJobs = queues.damagedJobs
     }
 
-    private static func processFacts(_ report: NodeReport) -> NodeFacts {
+    private func processFacts(_ report: NodeReport) -> NodeFacts {
         let process = ProcessStatistics.now
         var facts = NodeFacts(name: report.name)
-        facts.lostAddress = lostAddress(report.boundAddress)
+        facts.lostAddress = nodeProbe.lostAddress(in: report)
         facts.uptime = report.uptime
         facts.healthScore = report.healthScore
         facts.openDescriptors = process.openDescriptors
@@ -208,15 +210,6 @@ struct SelfCheck: Sendable {
             let renewal = readings.gauges[CountName.certificateRenewal.text], renewal <= now / 1_000
         else { return nil }
         return .seconds(Int64(clamping: expiry) - now / 1_000)
-    }
-
-    /// The host of `bound`, if the system refuses another socket at that address.
-    private static func lostAddress(_ bound: String) -> String? {
-        let host = HostPort(authority: bound).host
-        guard let address = SocketAddress(literal: host, port: 0), !address.isWildcard else {
-            return nil
-        }
-        return address.isOfThisMachine ? nil : host
     }
 
     private func stored(in journal: JournalStore) async -> JournalUsage {

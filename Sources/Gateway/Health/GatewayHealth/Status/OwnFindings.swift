@@ -16,6 +16,7 @@ package final class OwnFindings: Sendable {
     private struct State: Sendable {
         var findings: [FindingBody] = []
         var shared = SharedFindings()
+        var latest: SelfCheck.Result?
         /// When this node first found each of the present problems.
         var starts: [FindingCause: String] = [:]
         var tagChange: Instant?
@@ -47,6 +48,9 @@ package final class OwnFindings: Sendable {
     /// Whether the last self-check has found only the load of a large cluster that forms.
     var isLoadedByJoins: Bool { state.withLock(\.isWithholding) }
 
+    /// The result of the last self-check; `nil` before the first.
+    var latest: SelfCheck.Result? { state.withLock(\.latest) }
+
     var hasInstances: Bool { editor.present.services != nil }
 
     /// Checks the node, and tells the cluster if the causes of its findings have changed.
@@ -61,6 +65,7 @@ package final class OwnFindings: Sendable {
             let time = Timestamp.rfc3339(unixMilliseconds: now)
             let starts = findings.map { ($0.cause, state.starts[$0.cause] ?? time) }
             state.starts = Dictionary(starts) { first, _ in first }
+            state.latest = found
             state.findings = Self.dated(findings, by: state.starts)
             state.shared = SharedFindings(
                 state.findings,

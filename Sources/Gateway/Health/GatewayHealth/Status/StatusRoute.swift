@@ -16,7 +16,8 @@ import Reactor
 
 /// `GET /status`: whether anything is wrong in the cluster, or with `local` as this node sees it.
 struct StatusRoute: Sendable {
-    private static let deadline = Deadline(.seconds(5), or: .nodeNotReached, cancelsWork: true)
+    /// After this time, the response has the node's last self-check.
+    private static let timeout: Duration = .seconds(5)
 
     let own: OwnFindings
     let others: FindingCollector
@@ -24,7 +25,15 @@ struct StatusRoute: Sendable {
     let version: String
 
     func add(to router: inout Router) {
-        router.on(.get, "/status", for: .read, within: Self.deadline, respond: status)
+        let deadline = Deadline(Self.timeout, cancelsWork: true, response: lastStatus)
+        router.on(.get, "/status", for: .read, within: deadline, respond: status)
+    }
+
+    /// What is known without waiting; its age keeps the verdict from being `well`.
+    private func lastStatus() -> Response {
+        guard var found = own.latest else { return Problem.nodeNotReached.response }
+        found.node.age = (found.node.age ?? .zero) + (MonotonicClock.now - found.time)
+        return response(found)
     }
 
     private func status(_ request: Request) async throws(Problem) -> Response {
@@ -42,6 +51,10 @@ struct StatusRoute: Sendable {
         if found.queues == nil { found.queues = await usedQueues(beside: first.queues) }
         (found.told, found.troubles, found.reports) = await (told, troubles, reports)
         found.gateways = await gateways ?? found.gateways
+        return response(found)
+    }
+
+    private func response(_ found: SelfCheck.Result) -> Response {
         var body = StatusBody(found, version: version, at: WallClock.microseconds / 1_000)
         body.findings = own.dated(body.findings)
         return Response(json: body, capacity: 1_024)
