@@ -147,6 +147,7 @@ final class ScriptedNode: ClusterNode {
     func countDurable(received: Int) {}
 
     func abandon(_ name: String) {}
+    func exchangeTables(with name: String) {}
 
     func keyring() async -> [[UInt8]]? { script.withLock { $0.keys } }
 

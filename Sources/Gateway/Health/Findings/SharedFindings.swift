@@ -17,6 +17,9 @@ package struct SharedFindings: Equatable, Sendable {
     /// The member's incarnation, which grows with each change of its tags; `nil` from 0.5.0.
     package var incarnation: UInt32?
 
+    /// False from 0.6.0, which forgets a lost instance when another one tries to start.
+    package var keepsLosses: Bool = false
+
     package init() {}
 
     /// Selects from a node's own findings; `now` is in milliseconds since 1970.

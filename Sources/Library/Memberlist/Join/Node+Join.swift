@@ -45,6 +45,14 @@ extension Node {
         return await answer(ifStopped: nil) { $0.joins.join(addresses, timeout: timeout, $1) }
     }
 
+    /// Begins a push/pull with a living member, ahead of the periodic ones.
+    package func exchangeTables(with name: String) {
+        post { node in
+            guard let member = node.participant.member(MemberName(name)) else { return }
+            node.run(node.participant.exchangeTables(with: member.endpoint))
+        }
+    }
+
     /// Ends the search for a dead member, so that the node does not dial it any more.
     ///
     /// The delegate receives `abandoned`, by which the journal learns it.

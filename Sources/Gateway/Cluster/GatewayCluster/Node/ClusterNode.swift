@@ -41,6 +41,7 @@ package protocol ClusterNode: MemberSource {
     func finishCalls(within limit: Duration) async
     func leave(timeout: Duration) async throws(LeaveError)
     func abandon(_ name: String)
+    func exchangeTables(with name: String)
     func countDurable(sent: Int, bytes: Int)
     func countDurable(received: Int)
     func broadcastToAll(_ payload: [UInt8], claim: RequestClaim) async -> Result<

@@ -24,10 +24,13 @@ final class FindingCollector: Sendable {
     private struct State: Sendable {
         var copies = TaggedDocuments<FindingPoll.Copy>()
         var releases: [String: Release] = [:]
+        var nextExchange: Instant = .origin
     }
 
     /// How long each of the two rounds may take.
     private static let timeout: Duration = .seconds(2)
+    /// How long an exchange of tables is awaited; no other one begins meanwhile.
+    private static let exchangeTime: Duration = .milliseconds(500)
     /// Up to this many nodes, all are asked: gossip now and then misses a member of a small
     /// cluster, which then has an old tag for half a minute.
     private static let smallCluster: Int = 16
@@ -96,9 +99,12 @@ final class FindingCollector: Sendable {
             do throws(CallError) {
                 let json = try await access.call(.findings, of: member.name, within: Self.timeout)
                 guard var shared = try? SharedFindings(json: json) else { return .silent }
-                let heard: Member =
-                    access.roster.soFar.snapshot.member(named: member.name) ?? member
-                shared.compare(with: heard.incarnation, of: member.name)
+                let heard: UInt32 = await incarnation(
+                    of: member,
+                    wanted: shared.incarnation,
+                    until: end
+                )
+                shared.compare(with: heard, of: member.name)
                 return .findings(shared)
             } catch {
                 guard case .unknownMethod = error else { return Self.answer(to: error) }
@@ -115,6 +121,29 @@ final class FindingCollector: Sendable {
             if case .unknownMethod = error { remember(member, hasView: false) }
             return Self.answer(to: error)
         }
+    }
+
+    /// The member's incarnation as this node knows it, after an exchange of tables if that is old.
+    ///
+    /// Gossip misses a node that has just restarted, and the next regular exchange may take 30 s.
+    private func incarnation(of member: Member, wanted: UInt32?, until end: Instant) async -> UInt32
+    {
+        func heard() -> UInt32 {
+            (access.roster.soFar.snapshot.member(named: member.name) ?? member).incarnation
+        }
+        let now: Instant = MonotonicClock.now
+        guard let wanted, wanted > heard(), now < end else { return heard() }
+        let isDue: Bool = state.withLock { state in
+            guard state.nextExchange <= now else { return false }
+            state.nextExchange = now + Self.exchangeTime
+            return true
+        }
+        if isDue { access.node.exchangeTables(with: member.name) }
+        let limit: Instant = min(end, now + Self.exchangeTime)
+        while wanted > heard(), MonotonicClock.now < limit, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(20))
+        }
+        return heard()
     }
 
     private func remember(_ member: Member, hasView: Bool) {

@@ -111,6 +111,9 @@ struct FindingPoll: Sendable {
                 }
             }
         }
+        for case (let name, .findings(let shared)) in answers where !shared.keepsLosses {
+            reports.forgetful.append(name)
+        }
         for name in untagged {
             switch answers[name] {
             case .findings(let shared): reports.add(shared, of: name, at: now)
@@ -133,11 +136,16 @@ struct MemberReports: Sendable {
     /// How old the self-checks behind the members' tags are, at most.
     var age: Duration = .zero
 
-    /// What members of earlier releases do not tell, a sentence at most.
+    /// The members that have answered, and forget a loss when an instance tries to start.
+    fileprivate var forgetful: [String] = []
+
+    /// What members of earlier releases do not tell, a sentence each.
     var unseen: [String] {
-        let older = coverage.older
-        return older.isEmpty
-            ? [] : ["The links and sites of \(older.inWords): an earlier pingd runs there."]
+        [
+            (coverage.older, "The links and sites of"),
+            (forgetful.sorted(), "Instances that fail to start again at"),
+        ]
+        .filter { !$0.0.isEmpty }.map { "\($1) \($0.inWords): an earlier pingd runs there." }
     }
 
     /// The same with only the findings about members that have stopped.
@@ -145,6 +153,7 @@ struct MemberReports: Sendable {
         var reports = MemberReports()
         reports.findings = findings.filter { $0.kind?.isOfAbsentMember == true }
         reports.gaps = gaps
+        reports.forgetful = forgetful
         return reports
     }
 

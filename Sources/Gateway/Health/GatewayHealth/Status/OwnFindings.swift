@@ -74,6 +74,7 @@ package final class OwnFindings: Sendable {
                 alive: names,
                 at: now
             )
+            state.shared.keepsLosses = true
             state.shared.incarnation = found.report.incarnation
             let tag = FindingTag(state.shared, toldBy: found.report.name)
             let withholds: Bool = Self.withholds(state.shared, after: found, at: now)

@@ -16,6 +16,7 @@ extension SharedFindings {
         json.closeArray()
         json.member("unchecked", unchecked)
         if let incarnation { json.member("incarnation", UInt64(incarnation)) }
+        if keepsLosses { json.member("keepsLosses", true) }
         json.closeObject()
         return json.bytes
     }
@@ -33,6 +34,7 @@ extension SharedFindings {
                 }
             case "incarnation":
                 incarnation = try json.number().unsigned.flatMap(UInt32.init(exactly:))
+            case "keepsLosses": keepsLosses = try json.bool()
             case "unchecked": unchecked = try json.texts(atMost: Self.gapLimit, ofBytes: 512)
             default: try json.skip()
             }
