@@ -129,7 +129,8 @@ paths:
         When the wait ends, it has the present list.
 
         A dead member stays in the list for 72 h (`--keep-dead`), and one that left for 24 h
-        (`--keep-left`), unless it comes back. The list has at most 10,000 of them, the latest.
+        (`--keep-left`), unless it comes back, or a site, a service or a group misses it.
+        The list has at most 10,000 of them, the latest.
 
         `complete` is false while the node has not found its cluster. Do not take the list for the
         whole cluster then. Operations that need all members respond with 503 `members-not-known`.

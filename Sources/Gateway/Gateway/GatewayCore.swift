@@ -42,7 +42,6 @@ package final class GatewayCore: ObserverDelegate {
     private let observing: ObserverRoutes?
     let server = ServerReference()
     private let memory: MemberMemory?
-    private let earlierDeaths: EarlierDeaths?
     private let methods: [String: CallMethod]
 
     /// Makes the routes; call this before `source` has any event.
@@ -71,7 +70,6 @@ package final class GatewayCore: ObserverDelegate {
         )
         memory = parts.hooks.journal.map { MemberMemory($0) }
         let access = (source as? any ClusterNode).map { [roster] in NodeAccess($0, roster: roster) }
-        earlierDeaths = access.map { EarlierDeaths(access: $0, history: history) }
         node = access.map { [admission, server] in
             NodeFeatures(settings, $0, parts, admission, server, logger: logger)
         }
@@ -140,7 +138,6 @@ package final class GatewayCore: ObserverDelegate {
         roster.topic.wake()
         roster.records.wake()
         node?.membersChanged()
-        earlierDeaths?.membersChanged()
     }
 
     // MARK: NodeDelegate

@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Journal
+import LinkDiagnosis
 import Synchronization
 import TestSupport
 import Testing
@@ -36,6 +37,44 @@ import Testing
         #expect(history.roster(.of([])).version > first.version)
         clock.pass(48 * 3_600_000)
         #expect(names(history) == [])
+    }
+
+    @Test func `a member with duties stays beyond its time, until nothing misses it`() {
+        let history = history()
+        history.hear(.died("web-1", meta: #"{"pingd.sites":"x"}"#))
+        history.removeOverdue(among: ["web-1"])
+        clock.pass(1_000 * 3_600_000)
+        history.hide("web-1", isPruned: false)
+        #expect(names(history) == ["web-1"])
+        history.removeOverdue(among: ["web-1"])
+        #expect(names(history) == [])
+    }
+
+    @Test(arguments: [false, true])
+    func `a forgotten member that stale gossip brings back is not listed, but one that answers is`(
+        answers: Bool
+    ) throws {
+        let (history, node) = (history(), ScriptedNode())
+        var test = LinkTest.flawless
+        if !answers { test.roundTrip = nil }
+        node.script.withLock { [test] in $0.linkTest = test }
+        history.connect(to: node) {}
+        history.hear(.died("db-1"))
+        #expect(history.remove("db-1", from: history.roster(.of([]))) == .removed)
+        clock.pass(1_000)
+        history.hear(.changed(.joined(Member("db-1")), isSelf: false))
+        history.hear(.died("db-1"))
+        try eventually { names(history) == (answers ? ["db-1"] : []) }
+    }
+
+    @Test func `another node's tombstones are bounded, and malformed ones are skipped`() throws {
+        let odd =
+            #"{"name":"a","reason":"later","age":1},{"name":"b","reason":"expired","age":1e99}"#
+        let many = (0..<5_000).map { #",{"name":"n\#($0)","reason":"forgotten","age":5,"x":[]}"# }
+        let read = try Tombstones(json: Array("[\(odd)\(many.joined())]".utf8), at: 100)
+        #expect(read.byName.count == Tombstones.limit && read.byName["n0"]?.time == 95)
+        #expect(read.byName["a"] == nil && read.byName["b"] == nil)
+        #expect(try Tombstones(json: read.json(at: 200), at: 200) == read)
     }
 
     @Test func `a wrong time of day ends nothing`() {
@@ -172,7 +211,7 @@ import Testing
                 let at = Int64(round * 10_000 + number)
                 let member = Member(name, .dead)
                 former.insert(.init(member, cause: nil, .died, at: at))
-                former.welcome(name)
+                former.welcome(name, joinedAt: 0)
                 if case .observed(let missed) = NodeEvent.missed(name, .timedOut, at: at) {
                     troubles.add(missed, lastAnswer: nil)
                 }

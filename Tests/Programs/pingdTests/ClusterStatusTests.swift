@@ -169,6 +169,41 @@ import Testing
         try eventually { try status(late).findings.map(\.code) == ["redundancy-lost"] }
     }
 
+    @Test func `a dead gateway's site is named first, also by a node that starts later`() throws {
+        let back = try NodeProcess("back", ["--suspicion-mult", "1"])
+        let web = try gateway("web1", ["--join", back.address]).0
+        try eventually { try status(back).promises?.contains { $0.name == "a.test" } == true }
+        web.program.kill()
+        let named = "No gateway serves a.test: web1 is dead."
+        try eventually { try status(back).findings.first?.summary == named }
+        let late = try NodeProcess("late", ["--join", back.address])
+        try eventually { try status(late).findings.first?.summary == named }
+    }
+
+    @Test func `a node that was down during a forget learns of it, also from a restarted one`()
+        throws
+    {
+        let first = try NodeProcess("first", ["--data-dir", Temporary.folder().path()])
+        let second = try NodeProcess(
+            "second",
+            ["--join", first.address, "--data-dir", Temporary.folder().path()]
+        )
+        let web = try gateway("web1", ["--join", first.address]).0
+        try second.wait(forMembers: 3)
+        try web.stop()
+        for node in [first, second] {
+            try eventually { try node.ask("GET /members?state=left").body.contains("web1") }
+        }
+        try second.stop()
+        #expect(try first.ask("POST /members/web1/forget").status == 200)
+        try first.stop()
+        for node in [try first.restarted(), try second.restarted()] {
+            try eventually {
+                try status(node).ok && !node.ask("GET /members").body.contains("web1")
+            }
+        }
+    }
+
     @Test func `a gateway whose tags leave no room for its sites is not well`() throws {
         let filler = String(repeating: "x", count: 440)
         let node = try gateway("web1", ["--meta", "a=\(filler)"])

@@ -110,6 +110,7 @@ final class NodeFeatures: Sendable {
             logger: logger
         )
         expected = ExpectedServices(sites: sites, forwarder: forwarder)
+        let inquiry = RosterInquiry(access: access, history: parts.history)
         let gateways = SiteSurvey(sites, access: access)
         keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
         sampler = Sampler(
@@ -133,7 +134,7 @@ final class NodeFeatures: Sendable {
         outbox = journal.map { [receipts] in Outbox($0, access, receipts, logger) }
         let features: [any NodeFeature] = [
             OutboxReceiver(feed, node: access.node), monitor, eventsAndQueries, certificates,
-            localServices, forwarder, expected, gateways, records, keys, queues,
+            localServices, forwarder, expected, gateways, records, keys, queues, inquiry,
             TrafficRoute(access: access, monitor: monitor, sites: sites),
             ForgetRoute(
                 access: access,
@@ -175,6 +176,7 @@ final class NodeFeatures: Sendable {
             services: localServices,
             expected: expected,
             gateways: gateways,
+            inquiry: inquiry,
             certificates: certificates,
             tokens: admission.refusedTokens,
             editor: metadata,

@@ -39,7 +39,6 @@ package struct Assessment: Sendable {
             in: facts,
             beside: (facts.gateways?.findings(among: members ?? []) ?? []) + redundancy.findings
         )
-        find(in: facts, beside: redundancy.findings)
         if facts.viewpoint == .outside { unchecked += members?.announcedTroubles ?? [] }
         let services: [PromiseCheck] = facts.services.known?.promises(among: members ?? []) ?? []
         let gossiped: [PromiseCheck] =

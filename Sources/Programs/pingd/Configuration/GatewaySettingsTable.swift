@@ -249,11 +249,14 @@ enum HistorySettings: SettingGroup {
     static let settings: [Setting] = [
         Setting("keep-dead", \.gateway.retention.dead, .time).reloadable
             .help(
-                "How long a dead member stays in the member list, unless it comes back. "
-                    + "(default: 72h)"
+                "How long a dead member stays in the member list, unless it comes back or is "
+                    + "missed. (default: 72h)"
             ),
         Setting("keep-left", \.gateway.retention.left, .time).reloadable
-            .help("How long a member that left stays in the member list. (default: 24h)"),
+            .help(
+                "How long a member that left stays in the member list, unless it is missed. "
+                    + "(default: 24h)"
+            ),
     ]
 }
 

@@ -58,14 +58,16 @@ import Testing
         let former = SiteList(text: Array("site a.test web cookie\n".utf8))
         let reloaded = SiteList(text: Array("site a.test web -\n".utf8))
         let (tag, own, lists) = (try #require(former.tag), SiteList(PublicSettings()), SiteLists())
-        #expect(lists.sources(among: [("b", tag, true)], own: own) == ["b"])
+        func sources(_ gateways: (name: String, tag: String, isAlive: Bool)...) -> [String] {
+            lists.sources(among: gateways, own: own) { ["witness"] }.map(\.name)
+        }
+        #expect(sources(("b", tag, true)) == ["b"])
         lists.add(reloaded)
         #expect(lists.all[tag] == nil)
-        #expect(
-            lists.sources(among: [("b", tag, true), ("c", tag, true)], own: own) == ["b", "c"]
-        )
+        #expect(sources(("b", tag, true), ("c", tag, true)) == ["b", "c"])
+        #expect(sources(("c", tag, false)) == ["witness"])
         lists.add(former)
-        #expect(lists.sources(among: [("c", tag, false)], own: own) == [])
+        #expect(sources(("c", tag, false)) == [])
         #expect(lists.all.mapValues(\.text) == [tag: former.text])
     }
 

@@ -5,12 +5,15 @@ import Findings
 import GatewayRequests
 import Journal
 import LinkDiagnosis
-package import Memberlist
+import Memberlist
 
 /// The members that died or left, for as long as operators may ask for them.
 ///
 /// The node's own table forgets them after some 30 s (protocol §8.7). With a member that an
 /// operator has removed, the opposite holds: the table may still have it, and it is not shown.
+///
+/// A member stays beyond its time while a site, a service or a group misses it. Otherwise a timer
+/// would turn a lost gateway into "all is well".
 package struct FormerMembers: Sendable {
     /// Members kept; above it the oldest go.
     static let limit = 10_000
@@ -19,34 +22,6 @@ package struct FormerMembers: Sendable {
         case died, left
         /// An operator has removed the member.
         case removed
-    }
-
-    /// One of the members; an object, so that a copy of all entries costs little.
-    package final class Entry: Sendable {
-        package let member: Member
-        /// Why the member died, as a `MemberCause`; stays if Serf turns the death into a leave.
-        let cause: String?
-        package let ending: Ending
-        /// When the member died, left or was removed, by the steady clock in milliseconds.
-        let endedAt: Int64
-
-        /// A crash stays a death when Serf calls it a leave, as Consul does for a server by itself.
-        init(_ member: Member, cause: String?, _ ending: Ending, at endedAt: Int64) {
-            self.member = member
-            self.cause = cause
-            let isCrash: Bool =
-                ending == .left && member.delegateVersions.min == Member.Versions.serf.min
-                && !member.address.isEmpty && cause.map(Self.unseenCauses.contains) == false
-            self.ending = isCrash ? .died : ending
-            self.endedAt = endedAt
-        }
-
-        /// Whether the member was seen to die, and is listed as left.
-        var hasCrashed: Bool { member.state == .left && ending == .died }
-
-        /// The causes of deaths at which this node did not run, and may have missed a leave.
-        private static let unseenCauses: [String] = [MemberCause.notReturned, .selfImpaired]
-            .map(\.rawValue)
     }
 
     /// Where an entry stands in the order, unless another one has replaced it.
@@ -67,10 +42,15 @@ package struct FormerMembers: Sendable {
             cause = causes?[member.name]
             hasLastTags = causes != nil
         }
+
+        func entry(at now: ClockReading) -> Entry { Entry(member, cause: cause, at: now) }
     }
 
     private(set) var entries: [String: Entry] = [:]
     var retention: Retention
+    var tombstones = Tombstones()
+    /// The members whose time is over, and that stay until a self-check finds them spare.
+    private var overdue: Set<String> = []
     /// When this node heard of each member that left before it joined, and whose tags it lacks.
     ///
     /// These members are not listed, but a group may miss them.
@@ -79,8 +59,8 @@ package struct FormerMembers: Sendable {
     private(set) var order: [Ending: Deque<Place>] = [:]
     /// Members that are alive again, whom the next snapshot shows as such.
     private var returned: Set<String> = []
-    /// The members that have joined, and have not ended since.
-    private var present: Set<String> = []
+    /// When each member has joined that has not ended since, in milliseconds since 1970.
+    private var present: [String: Int64] = [:]
 
     init(retention: Retention) { self.retention = retention }
 
@@ -88,9 +68,11 @@ package struct FormerMembers: Sendable {
     mutating func insert(_ entry: Entry) {
         let name = entry.member.name
         entries[name] = entry
+        if entry.ending != .removed { tombstones.remove(name) }
         unlistedLeaves[name] = nil
         returned.remove(name)
-        present.remove(name)
+        present[name] = nil
+        overdue.remove(name)
         let before: Int? = order[entry.ending]?.lastIndex { $0.endedAt <= entry.endedAt }
         order[entry.ending, default: []]
             .insert(Place(name: name, endedAt: entry.endedAt), at: before.map { $0 + 1 } ?? 0)
@@ -104,8 +86,16 @@ package struct FormerMembers: Sendable {
     /// - Returns: whether the entry has changed.
     mutating func adopt(_ end: Told, expected: Member?, at now: ClockReading) -> Bool {
         let told: Member = end.member
-        guard !present.contains(told.name) else { return false }
+        guard present[told.name] == nil else { return false }
         let known: Entry? = entries[told.name]
+        if end.hasLastTags {
+            let entry: Entry = end.entry(at: now)
+            if isOutranked(entry, by: tombstones, at: now) { return false }
+            if let known, entry.follows(known) {
+                insert(entry)
+                return true
+            }
+        }
         guard told.state == .dead else {
             if known == nil, expected == nil { return adopt(unseenLeave: end, at: now) }
             let isUnseen: Bool =
@@ -127,8 +117,7 @@ package struct FormerMembers: Sendable {
                     && (told.address.isEmpty || told.incarnation > $0.member.incarnation)
             } ?? (entries.count < Self.limit)
         guard isLater, expected == nil else { return false }
-        let passed: Int64 = max(0, now.wall - told.sinceUnixMilliseconds)
-        insert(Entry(told, cause: end.cause, .died, at: now.steady - passed))
+        insert(end.entry(at: now))
         return true
     }
 
@@ -143,13 +132,92 @@ package struct FormerMembers: Sendable {
         guard !MemberTags(inMetadata: told.metadata).isRetired, entries.count < Self.limit else {
             return false
         }
-        let passed: Int64 = max(0, now.wall - told.sinceUnixMilliseconds)
-        insert(Entry(told, cause: end.cause, .left, at: now.steady - passed))
+        insert(end.entry(at: now))
+        return true
+    }
+
+    /// Notes an end that this node has seen; `lastAnswer` is the member's, if it has given one.
+    mutating func end(
+        _ member: Member,
+        _ ending: Ending,
+        cause: String?,
+        lastAnswer: Int64?,
+        at now: ClockReading
+    ) {
+        let aliveAt: Int64? = present[member.name].map { max($0, lastAnswer ?? $0) }
+        let entry = Entry(member, cause: cause, ending, at: now.steady, aliveAt: aliveAt)
+        let isGhost: Bool =
+            ending == .died && isOutranked(entry, by: tombstones, at: now)
+        insert(isGhost ? Entry(member, cause: nil, .removed, at: now.steady) : entry)
+    }
+
+    private func isOutranked(_ entry: Entry, by tombstones: Tombstones, at now: ClockReading)
+        -> Bool
+    {
+        tombstones.byName[entry.member.name]?.outranks(
+            entry,
+            isOverdue: expiry(of: entry) <= now.steady
+        ) == true
+    }
+
+    /// Stops listing a member at an operator's word.
+    mutating func forget(_ member: Member, at now: ClockReading) {
+        insert(Entry(member, cause: nil, .removed, at: now.steady))
+        tombstones.add(.init(reason: .forgotten, time: now.wall), for: member.name)
+    }
+
+    /// Stops listing a member that Serf has forgotten; returns whether it was listed.
+    mutating func reap(_ name: String, isPruned: Bool, at now: ClockReading) -> Bool {
+        unlistedLeaves[name] = nil
+        guard let entry = entries[name], entry.ending != .removed else { return false }
+        if isPruned {
+            forget(entry.member, at: now)
+            return true
+        }
+        guard !entry.hasCrashed, !entry.tags.hasDuties else { return false }
+        expire(entry)
+        insert(Entry(entry.member, cause: nil, .removed, at: now.steady))
+        return true
+    }
+
+    /// The tombstones for other nodes, without those of members that seem to be back.
+    var sharedTombstones: Tombstones {
+        var shared: Tombstones = tombstones
+        for name in tombstones.byName.keys where present[name] != nil { shared.remove(name) }
+        return shared
+    }
+
+    /// Takes another node's tombstones, and returns the members that they have removed.
+    mutating func adopt(_ told: Tombstones, at now: ClockReading) -> [String] {
+        var removed: [String] = []
+        for (name, tombstone) in told.byName where present[name] == nil {
+            if let entry = entries[name], entry.ending != .removed {
+                guard isOutranked(entry, by: told, at: now), !entry.tags.isRetired else { continue }
+                insert(Entry(entry.member, cause: nil, .removed, at: now.steady))
+                removed.append(name)
+            }
+            unlistedLeaves[name] = nil
+            tombstones.add(tombstone, for: name)
+        }
+        return removed
+    }
+
+    /// Takes a forgotten member's join for stale gossip; returns whether that has removed it.
+    mutating func discountJoin(
+        of name: String,
+        _ tombstone: Tombstones.Tombstone,
+        at now: ClockReading
+    ) -> Bool {
+        tombstones.add(tombstone, for: name)
+        if present[name] != nil { present[name] = tombstone.time }
+        guard present[name] == nil, let entry = entries[name], entry.ending == .died else {
+            return false
+        }
+        insert(Entry(entry.member, cause: nil, .removed, at: now.steady))
         return true
     }
 
     /// Returns whether the member was among `unlistedLeaves`.
-    @discardableResult
     mutating func forget(unlisted name: String) -> Bool {
         unlistedLeaves.removeValue(forKey: name) != nil
     }
@@ -167,8 +235,9 @@ package struct FormerMembers: Sendable {
 
     /// Notes that a member is alive; its entry goes with the next snapshot, so that it is never
     /// missing in between.
-    mutating func welcome(_ name: String) {
-        present.insert(name)
+    mutating func welcome(_ name: String, joinedAt time: Int64) {
+        present[name] = time
+        overdue.remove(name)
         unlistedLeaves[name] = nil
         if entries[name] != nil { returned.insert(name) }
     }
@@ -188,11 +257,32 @@ package struct FormerMembers: Sendable {
         var expired: [String] = []
         for ending in Ending.allCases {
             while let entry = oldest(ending), expiry(of: entry) <= now {
-                entries[entry.member.name] = nil
-                expired.append(entry.member.name)
+                order[ending]?.removeFirst()
+                if ending != .removed, entry.tags.hasDuties {
+                    overdue.insert(entry.member.name)
+                } else {
+                    expire(entry)
+                    expired.append(entry.member.name)
+                }
             }
         }
         return expired
+    }
+
+    /// Removes those of the members that nothing misses whose time is over, and returns them.
+    mutating func removeOverdue(among spare: Set<String>) -> [String] {
+        let names: Set<String> = overdue.intersection(spare)
+        overdue.subtract(names)
+        for entry in names.compactMap({ entries[$0] }) { expire(entry) }
+        return Array(names)
+    }
+
+    private mutating func expire(_ entry: Entry) {
+        let member: Member = entry.member
+        entries[member.name] = nil
+        guard entry.ending != .removed, present[member.name] == nil else { return }
+        let reason: Tombstones.Reason = entry.tags.isRetired ? .forgotten : .expired
+        tombstones.add(.init(reason: reason, time: member.sinceUnixMilliseconds), for: member.name)
     }
 
     /// When the next member's time is over, by the steady clock.
@@ -246,26 +336,5 @@ extension MemberHistory {
         case unknown
         /// The member is alive or suspect.
         case alive
-    }
-}
-
-extension Member {
-    /// Whether the member has failed, and has neither returned nor been forgotten.
-    package var hasFailed: Bool { state == .dead || hasCrashed }
-
-    /// The same member, dead since that time in milliseconds since 1970.
-    package func dead(since time: Int64) -> Member { ended(.dead, since: time) }
-
-    fileprivate func ended(_ state: State, since time: Int64) -> Member {
-        Member(
-            name: name,
-            address: address,
-            state: state,
-            incarnation: incarnation,
-            metadata: metadata,
-            protocolVersions: protocolVersions,
-            delegateVersions: delegateVersions,
-            sinceUnixMilliseconds: time
-        )
     }
 }

@@ -19,6 +19,7 @@ final class HistoryStore: Sendable {
     /// What the journal should have.
     struct Content: Sendable {
         var former: [String: FormerMembers.Entry] = [:]
+        var tombstones = Tombstones()
         var living: [String: Member] = [:]
         var log: Deque<HistoryEntry> = []
     }
@@ -33,6 +34,7 @@ final class HistoryStore: Sendable {
 
     private struct Stored: Sendable {
         var former: [String: FormerMembers.Entry] = [:]
+        var tombstones: [String: Tombstones.Tombstone] = [:]
         var living: [String: Member] = [:]
         /// The number of the newest entry.
         var last: UInt64 = 0
@@ -52,6 +54,10 @@ final class HistoryStore: Sendable {
         var past = Past(former: FormerMembers(retention: retention))
         past.entries = try await journal.perform(.history()).compactMap(HistoryEntry.init)
         for stored in try await journal.perform(.roster()) {
+            if let reason = Tombstones.Reason(rawValue: stored.state) {
+                let time: Int64 = stored.sinceUnixMilliseconds
+                past.former.tombstones.add(.init(reason: reason, time: time), for: stored.name)
+            }
             guard let member = Member(stored) else { continue }
             if member.isPresent {
                 past.living[member.name] = member
@@ -61,7 +67,12 @@ final class HistoryStore: Sendable {
         }
         let last = past.entries.last?.number ?? 0
         stored.withLock { [past] stored in
-            stored = Stored(former: past.former.entries, living: past.living, last: last)
+            stored = Stored(
+                former: past.former.entries,
+                tombstones: past.former.tombstones.byName,
+                living: past.living,
+                last: last
+            )
         }
         _ = past.former.removeExpired(at: now.steady)
         return past
@@ -90,25 +101,31 @@ final class HistoryStore: Sendable {
         let stored = stored.withLock { $0 }
         let living = content.living
         let former = content.former.filter { $0.value.ending != .removed && living[$0.key] == nil }
+        let tombstones = content.tombstones.byName.filter { name, _ in
+            former[name] == nil && living[name] == nil
+        }
         let changed =
             former.values.filter { stored.former[$0.member.name] !== $0 }
             .map { StoredMember($0.member, cause: $0.cause) }
             + living.values.filter { stored.living[$0.name] != $0 }.map { StoredMember($0) }
-        let gone = (Array(stored.former.keys) + stored.living.keys).filter { name in
-            former[name] == nil && living[name] == nil
-        }
+            + tombstones.filter { stored.tombstones[$0] != $1 }.map { StoredMember($1, for: $0) }
+        let gone = Set(stored.former.keys).union(stored.living.keys).union(stored.tombstones.keys)
+            .filter { name in
+                former[name] == nil && living[name] == nil && tombstones[name] == nil
+            }
         let entries = content.log.reversed().prefix { $0.number > stored.last }.reversed()
         guard !changed.isEmpty || !gone.isEmpty || !entries.isEmpty else { return completion(true) }
         let operation = JournalOperation.updateHistory(
             adding: entries.map(StoredHistoryEntry.init),
             keepingFrom: content.log.first?.number ?? 0,
             members: changed,
-            gone: gone
+            gone: Array(gone)
         )
         journal.perform(operation) { [self] result in
             guard case .success = result else { return completion(false) }
             self.stored.withLock { stored in
                 stored.former = former
+                stored.tombstones = tombstones
                 stored.living = living
                 stored.last = max(stored.last, content.log.last?.number ?? 0)
             }
@@ -143,15 +160,6 @@ extension StoredHistoryEntry {
     }
 }
 
-extension FormerMembers.Entry {
-    /// Counts the time that has passed by the time of day.
-    fileprivate convenience init(_ member: Member, cause: String?, at now: ClockReading) {
-        let passed = max(0, now.wall - member.sinceUnixMilliseconds)
-        let ending: FormerMembers.Ending = member.state == .dead ? .died : .left
-        self.init(member, cause: cause, ending, at: now.steady - passed)
-    }
-}
-
 extension Member {
     /// `nil` for a state that this version does not know.
     fileprivate init?(_ stored: StoredMember) {
@@ -170,6 +178,20 @@ extension Member {
 }
 
 extension StoredMember {
+    /// Has the reason in the place of a state, so that 0.6.0 skips the row.
+    fileprivate init(_ tombstone: Tombstones.Tombstone, for name: String) {
+        self.init(
+            name: name,
+            address: "",
+            state: tombstone.reason.rawValue,
+            sinceUnixMilliseconds: tombstone.time,
+            incarnation: 0,
+            metadata: [],
+            versions: [],
+            cause: nil
+        )
+    }
+
     fileprivate init(_ member: Member, cause: String? = nil) {
         self.init(
             name: member.name,

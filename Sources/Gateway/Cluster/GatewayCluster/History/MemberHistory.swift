@@ -19,30 +19,12 @@ import Wire
 /// The gossip thread writes and the HTTP threads read. The history is made before the node, so that
 /// it misses no event.
 package final class MemberHistory: Sendable {
-    private struct State: Sendable {
-        var former: FormerMembers
-        /// The other members that are alive or suspect, if there is a journal to keep them.
-        var living: [String: Member]
-        /// Those of `living` that the node has not heard of since its restart.
-        var unheard: Set<String>
-        var troubles = MemberTroubles()
-        var log: HistoryLog
-        /// Changes of the former members, and claims of names, which no snapshot has.
-        var changes: UInt64 = 0
-        var whenChanged: @Sendable () -> Void = {}
-        /// Knows when members last answered, and may be a member of a Serf cluster.
-        var node: (any ClusterNode)?
-
-        /// When a member last answered directly, in milliseconds since 1970.
-        func lastAnswer(_ name: String) -> Int64? { node?.latestProbes.lastAnswer(of: name) }
-    }
-
     /// The names of the other members that were alive when the node last ran.
     let remembered: [String]
 
     private let clock: @Sendable () -> ClockReading
     private let store: HistoryStore?
-    private let state: Mutex<State>
+    private let state: Mutex<HistoryState>
     /// Whether there are no former members, so that a snapshot is shown as it is.
     private let isEmpty: Atomic<Bool>
     /// The state's `changes`, to be read without its lock.
@@ -80,7 +62,12 @@ package final class MemberHistory: Sendable {
         isEmpty = Atomic(past.former.entries.isEmpty)
         remembered = past.living.keys.sorted()
         state = Mutex(
-            State(former: past.former, living: past.living, unheard: Set(remembered), log: log)
+            HistoryState(
+                former: past.former,
+                living: past.living,
+                unheard: Set(remembered),
+                log: log
+            )
         )
     }
 
@@ -106,6 +93,7 @@ package final class MemberHistory: Sendable {
             if !isSelf { noteLiving(event) }
             guard let type = HistoryType(event), !isSelf || type == .nameConflict else { return }
             hear(event, type)
+            if case .joined(let member) = event { liftTombstone(of: member) }
         case .observed(let observation):
             state.withLock { state in
                 let lastAnswer = state.lastAnswer(observation.name)
@@ -157,7 +145,10 @@ package final class MemberHistory: Sendable {
     func declareUnheardMembersDead() -> [Member] {
         let now = clock().wall
         let dead = state.withLock { state in
-            state.unheard.sorted().compactMap { state.living[$0]?.dead(since: now) }
+            state.unheard.sorted().compactMap { state.living[$0] }.map { member in
+                state.former.welcome(member.name, joinedAt: member.sinceUnixMilliseconds)
+                return member.dead(since: now)
+            }
         }
         for member in dead {
             noteLiving(.died(member))
@@ -170,38 +161,37 @@ package final class MemberHistory: Sendable {
     ///
     /// `causes` are given if the members come from another node's roster, with their last tags.
     package func adopt(_ members: [Member], causes: [String: String]? = nil) {
-        let now = clock()
-        state.withLock { state in
-            for member in members {
+        change { state, now in
+            members.compactMap { member in
                 let name = member.name
                 let expected = state.unheard.contains(name) ? state.living[name] : nil
                 let told = FormerMembers.Told(member, causes: causes)
-                guard state.former.adopt(told, expected: expected, at: now) else { continue }
+                guard state.former.adopt(told, expected: expected, at: now) else { return nil }
                 state.unheard.remove(name)
                 state.living[name] = nil
-                state.changes += 1
+                return name
             }
-            publish(state)
         }
-        announce()
         awaitExpiry()
     }
 
-    /// Hides a member that its Serf cluster has forgotten; only an operator's prune hides a crash.
+    /// Hides a member that its Serf cluster has forgotten.
+    ///
+    /// Only an operator's prune hides a crash, or a member that may be missed.
     package func hide(_ name: String, isPruned: Bool) {
-        let now = clock().steady
-        let isNews = state.withLock { state in
-            state.former.forget(unlisted: name)
-            guard let entry = state.former.entries[name], entry.ending != .removed,
-                isPruned || !entry.hasCrashed
-            else { return false }
-            state.troubles.remove(name)
-            state.former.insert(.init(entry.member, cause: nil, .removed, at: now))
-            state.changes += 1
-            publish(state)
-            return true
+        change { state, now in state.former.reap(name, isPruned: isPruned, at: now) ? [name] : [] }
+    }
+
+    /// Ends a member's tombstone, and restores it if the member does not answer.
+    ///
+    /// A node that was frozen wakes up with a table in which a forgotten member is still alive.
+    private func liftTombstone(of member: Member) {
+        let (lifted, node) = state.withLock { ($0.former.tombstones.remove(member.name), $0.node) }
+        guard let lifted, lifted.reason == .forgotten, let node else { return }
+        Task {
+            guard await node.findsSilent(member) else { return }
+            change { $0.former.discountJoin(of: member.name, lifted, at: $1) ? [member.name] : [] }
         }
-        if isNews { announce() }
     }
 
     private func hear(_ event: MemberEvent, _ type: HistoryType, cause: MemberCause? = nil) {
@@ -216,37 +206,11 @@ package final class MemberHistory: Sendable {
         let entry = change.entry(number)
         state.withLock { state in
             state.log.append(entry)
-            note(event, change.diagnosis?.cause, at: now.steady, in: &state)
+            state.note(event, change.diagnosis?.cause, at: now)
             publish(state)
         }
         store?.changed { [weak self] in self?.content }
         awaitExpiry()
-    }
-
-    private func note(
-        _ event: MemberEvent,
-        _ cause: MemberCause?,
-        at now: Int64,
-        in state: inout State
-    ) {
-        let ending: FormerMembers.Ending
-        var cause: String? = cause?.rawValue
-        switch event {
-        case .joined(let member):
-            state.troubles.remove(member.name)
-            return state.former.welcome(member.name)
-        case .died: ending = .died
-        case .left(let member):
-            state.troubles.remove(member.name)
-            ending = .left
-            cause = state.former.causeOfDeath(of: member.name)
-        case .conflict:
-            state.changes += 1
-            return
-        case .updated, .suspected, .recovered: return
-        }
-        state.former.insert(.init(event.member, cause: cause, ending, at: now))
-        state.changes += 1
     }
 
     /// Removes the former members that are alive again, if the node's table has them by now.
@@ -261,7 +225,7 @@ package final class MemberHistory: Sendable {
     }
 
     /// Shows other threads what they read without the lock.
-    private func publish(_ state: borrowing State) {
+    private func publish(_ state: borrowing HistoryState) {
         changes.store(state.changes, ordering: .releasing)
         isEmpty.store(state.former.entries.isEmpty, ordering: .releasing)
     }
@@ -329,15 +293,24 @@ package final class MemberHistory: Sendable {
             return state.withLock { $0.former.forget(unlisted: name) } ? .removed : .unknown
         }
         guard member.state == .dead || member.state == .left else { return .alive }
-        let now = clock().steady
-        state.withLock { state in
-            state.troubles.remove(name)
-            state.former.insert(.init(member, cause: nil, .removed, at: now))
-            state.changes += 1
-            publish(state)
+        change { state, now in
+            state.former.forget(member, at: now)
+            return [name]
         }
-        announce()
         return .removed
+    }
+
+    /// Removes those members that nothing misses whose time is over.
+    package func removeOverdue(among spare: Set<String>) {
+        change { state, _ in state.former.removeOverdue(among: spare) }
+    }
+
+    var tombstones: Tombstones { state.withLock { $0.former.sharedTombstones } }
+
+    /// Takes another node's tombstones, and returns the members that they have removed.
+    func adopt(_ tombstones: Tombstones) -> [String] {
+        defer { store?.changed { [weak self] in self?.content } }
+        return change { $0.former.adopt(tombstones, at: $1) }
     }
 
     /// Applies other times of keeping.
@@ -359,23 +332,24 @@ package final class MemberHistory: Sendable {
         awaitExpiry()
     }
 
-    private func removeExpired() {
-        let now = clock().steady
-        let hasChanged = state.withLock { state in
-            let expired = state.former.removeExpired(at: now)
-            for name in expired { state.troubles.remove(name) }
-            guard !expired.isEmpty else { return false }
+    private func removeExpired() { change { $0.former.removeExpired(at: $1.steady) } }
+
+    /// Makes a change that the node does not publish; `body` returns the members that it concerns.
+    @discardableResult
+    private func change(_ body: (inout HistoryState, ClockReading) -> [String]) -> [String] {
+        let now = clock()
+        let names: [String] = state.withLock { state in
+            let names: [String] = body(&state, now)
+            guard !names.isEmpty else { return [] }
+            for name in names { state.troubles.remove(name) }
             state.changes += 1
             publish(state)
-            return true
+            return names
         }
-        if hasChanged { announce() }
-    }
-
-    /// Tells waiting requests and the journal of a change that the node does not publish.
-    private func announce() {
+        guard !names.isEmpty else { return [] }
         state.withLock { $0.whenChanged }()
         store?.changed { [weak self] in self?.content }
+        return names
     }
 
     /// Sets the alarm for the next member whose time is over.
@@ -392,7 +366,14 @@ package final class MemberHistory: Sendable {
 
     /// What the journal should have.
     private var content: HistoryStore.Content {
-        state.withLock { .init(former: $0.former.entries, living: $0.living, log: $0.log.entries) }
+        state.withLock {
+            .init(
+                former: $0.former.entries,
+                tombstones: $0.former.tombstones,
+                living: $0.living,
+                log: $0.log.entries
+            )
+        }
     }
 
     /// Writes what the journal does not have yet; call this before the journal is closed.

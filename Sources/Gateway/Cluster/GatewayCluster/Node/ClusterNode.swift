@@ -75,4 +75,15 @@ package protocol ClusterNode: MemberSource {
     )
 }
 
+extension ClusterNode {
+    /// Whether pings get no answer from the member; false if they could not be sent.
+    func findsSilent(_ member: Member) async -> Bool {
+        let size = LinkTestSize(isThorough: false, limit: .seconds(2))
+        guard let test = await tryLink(to: member.name, at: member.address, size) else {
+            return false
+        }
+        return test.small.sent > 0 && test.roundTrip == nil && !test.isHeard && !test.isStalled
+    }
+}
+
 extension Node: MemberSource, ClusterNode {}

@@ -33,6 +33,7 @@ package struct DiagnosisRoutes: NodeFeature {
         services: LocalServices,
         expected: ExpectedServices,
         gateways: SiteSurvey,
+        inquiry: RosterInquiry,
         certificates: CertificateDriver,
         tokens: RefusedTokens,
         editor: MetadataEditor,
@@ -59,7 +60,7 @@ package struct DiagnosisRoutes: NodeFeature {
             editor: editor,
             nodeProbe: NodeProbe(access)
         )
-        findings = OwnFindings(selfCheck, editor: editor)
+        findings = OwnFindings(selfCheck, inquiry: inquiry, editor: editor)
         timer = SelfCheckTimer(findings, interval: settings.selfCheckInterval)
         others = FindingCollector(access, interval: settings.selfCheckInterval)
         linkTests = LinkTestExchange(access: access)

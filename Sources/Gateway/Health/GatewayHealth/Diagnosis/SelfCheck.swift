@@ -140,7 +140,7 @@ struct SelfCheck: Sendable {
         }
         statistics.expectations = expected.all
         statistics.refusedTokens = tokens.persisting(at: MonotonicClock.now)
-        async let sites = gateways.ownFacts(needsLists: services.hasRules)
+        async let sites = gateways.ownFacts()
         addOwnParts(to: &statistics)
         async let ownQueues = queues.watch.ownQueues()
         let kept: JournalUsage? = if let journal { await stored(in: journal) } else { nil }
@@ -180,7 +180,7 @@ struct SelfCheck: Sendable {
     private func addOwnParts(to facts: inout NodeFacts) {
         facts.traffic.standbys = services.failingStandbys
         facts.isBufferHanging = gateways.isBufferHanging
-        facts.droppedTags = editor.present.dropped(of: [.sites, .stoppedServices])
+        facts.droppedTags = editor.present.dropped(of: [.sites, .lostServices])
         facts.lacksRoomForJobTag = queues.lacksRoomForTag
         facts.jobDiskTrouble = queues.diskTrouble
         facts.damagedJobs = queues.damagedJobs

@@ -25,6 +25,7 @@ struct ObserverDiagnosis: Sendable {
     var findings: [FindingBody] { assessment.findings }
     var unchecked: [String] { assessment.unchecked }
     var unseen: [String] { assessment.unseen }
+    var spare: Set<String> { assessment.spare }
     var promises: [PromiseBody] { assessment.promises }
     /// The numbers for alerts; they are missing while no member answers.
     var readings: Readings { Readings(Self.metrics, of: members.isComplete ? self : nil) }

@@ -29,12 +29,14 @@ package final class OwnFindings: Sendable {
     private static let tagTime: Duration = .milliseconds(300)
 
     let selfCheck: SelfCheck
+    private let inquiry: RosterInquiry
     private let editor: MetadataEditor
     /// Whether the latest self-check that other members have asked for has succeeded.
     private let calls = SharedTask<Bool>(for: .milliseconds(500))
     private let state = Mutex(State())
 
-    init(_ selfCheck: SelfCheck, editor: MetadataEditor) {
+    init(_ selfCheck: SelfCheck, inquiry: RosterInquiry, editor: MetadataEditor) {
+        self.inquiry = inquiry
         self.selfCheck = selfCheck
         self.editor = editor
     }
@@ -59,6 +61,8 @@ package final class OwnFindings: Sendable {
         let now = WallClock.microseconds / 1_000
         let assessment = found.assessment
         let findings = assessment.findings
+        selfCheck.history.removeOverdue(among: assessment.spare)
+        inquiry.begin(isMissingMember: assessment.isMissingMember)
         let alive = findings.isEmpty ? [] : found.roster.members.filter { $0.state == .alive }
         let names = Set(alive.map(\.name))
         state.withLock { state in

@@ -68,13 +68,17 @@ package final class SelfCheckTimer: Sendable {
 
     package func checkSoon() { scheduleCheck(after: Self.delay) }
 
-    /// A change of another member matters only to a node with sites, forwards or instances.
+    /// A change of another member matters to a node with sites, forwards or instances.
+    ///
+    /// Any other node checks itself only to learn a gateway's new sites.
     package func membersChanged() {
         memberAlarm.set(to: MonotonicClock.now + Self.delay) { [weak self] in
             guard let self else { return }
             let metadata = own.selfCheck.access.roster.localMember?.metadata
             let former = state.withLock { exchange(&$0.metadata, with: metadata) }
-            let isConcerned = own.selfCheck.expected.hasUsers || own.hasInstances
+            let isConcerned =
+                own.selfCheck.expected.hasUsers || own.hasInstances
+                || own.selfCheck.gateways.lacksSites
             guard former ?? metadata != metadata || isConcerned else { return }
             await check(records: false)
         }

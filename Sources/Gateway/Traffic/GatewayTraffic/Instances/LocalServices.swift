@@ -328,8 +328,6 @@ package final class LocalServices: NodeFeature {
         return request
     }
 
-    package var hasRules: Bool { state.withLock { $0.access?.rules.isEmpty == false } }
-
     /// Returns those of each service's callers that the rules would refuse.
     package func refused(among callers: [String: Set<String>]) -> [String: [String]] {
         let (access, table) = state.withLock { ($0.access, $0.table) }

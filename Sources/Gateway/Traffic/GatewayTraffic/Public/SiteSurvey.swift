@@ -32,27 +32,34 @@ package final class SiteSurvey: NodeFeature {
 
     package var isBufferHanging: Bool { route.proxy.isBufferHanging }
 
+    /// Whether a living gateway has sites that this node could not name after that gateway's death.
+    package var lacksSites: Bool {
+        let known: [String: SiteList] = lists.all
+        return access.node.hasLanes
+            && gateways(in: access.roster.soFar.snapshot).contains {
+                $0.member.state == .alive && known[$0.tag] == nil
+            }
+    }
+
     package func add(to methods: inout PeerMethods) {
         methods.on(.sites, answer)
     }
 
     /// Answers the method `pingd.sites`.
     package func answer(_ body: [UInt8], _: CallRequest) async -> [UInt8] {
-        body == SiteCheck.request ? SiteCheck.reply(check.faults) : Array(route.siteList.text.utf8)
+        if body == SiteCheck.request { return SiteCheck.reply(check.faults) }
+        let own: SiteList = route.siteList
+        return Array((lists.all[String(decoding: body, as: UTF8.self)] ?? own).text.utf8)
     }
 
     /// Judges this node's own sites; it makes calls only for a tag that is new.
     ///
     /// A balancer leads a visitor to any gateway, so one that differs breaks the session, or HTTPS.
-    /// A node without sites fetches the gateways' lists only if it `needsLists`.
-    package func ownFacts(needsLists: Bool) async -> (sites: SiteFacts, gateways: GatewayFacts) {
+    package func ownFacts() async -> (sites: SiteFacts, gateways: GatewayFacts) {
         let roster: MemberSnapshot = access.roster.soFar.snapshot
         let others: [Gateway] = gateways(in: roster)
         let own: SiteList = route.siteList
-        let known: [String: SiteList] = await lists(
-            of: others,
-            isFetching: needsLists || !own.isEmpty
-        )
+        let known: [String: SiteList] = await lists(of: others)
         var facts = SiteFacts()
         var compared: Set<String?> = [own.tag]
         for (member, tag) in others where !own.isEmpty && member.state == .alive {
@@ -80,7 +87,7 @@ package final class SiteSurvey: NodeFeature {
                     body: SiteCheck.request,
                     within: Self.checkTimeout
                 )
-            var facts = gatewayFacts(of: others, await lists(of: others, isFetching: true))
+            var facts = gatewayFacts(of: others, await lists(of: others))
             facts.reports.merge(await replies.mapValues(SiteCheck.report)) { own, _ in own }
             facts.isClusterWide = true
             return (facts, start)
@@ -106,36 +113,33 @@ package final class SiteSurvey: NodeFeature {
     }
 
     private func gatewayFacts(of others: [Gateway], _ known: [String: SiteList]) -> GatewayFacts {
-        var facts = GatewayFacts()
         let own: SiteList = route.siteList
         let name: String = access.roster.localName
+        var facts = GatewayFacts(
+            lists: others.map { ($0.member.name, known[$0.tag]) } + [(name, own)]
+        )
         if !own.isEmpty { facts.reports[name] = .checked(check.faults) }
-        let all: [(name: String, list: SiteList?)] =
-            others.map { ($0.member.name, known[$0.tag]) } + [(name, own)]
-        for (gateway, list) in all.sorted(by: { $0.name < $1.name }) {
-            if list == nil { facts.unlisted.append(gateway) }
-            for (host, services) in list?.services ?? [:] {
-                facts.sites[host, default: .init()].gateways.append(gateway)
-                facts.sites[host]?.services.formUnion(services)
-            }
-        }
         return facts
     }
 
     /// The lists that are known, by their tags.
-    private func lists(of gateways: [Gateway], isFetching: Bool) async -> [String: SiteList] {
+    private func lists(of gateways: [Gateway]) async -> [String: SiteList] {
         let tagged = gateways.map {
             (name: $0.member.name, tag: $0.tag, isAlive: $0.member.state == .alive)
         }
-        let sources: [String] = lists.sources(among: tagged, own: route.siteList)
-        if isFetching, !sources.isEmpty {
-            let replies = await access.callEach(
+        let sources: [SiteLists.Source] = lists.sources(among: tagged, own: route.siteList) {
+            access.roster.soFar.snapshot.witnesses
+        }
+        await FanOut.ask(sources) { [access] source in
+            let body = Array(source.tag.utf8)
+            return try? await access.call(
                 .sites,
-                of: sources,
-                body: [],
+                of: source.name,
+                body: body,
                 within: Self.listTimeout
             )
-            for case .success(let text) in replies.values { lists.add(SiteList(text: text)) }
+        } take: { _, text in
+            if let text { lists.add(SiteList(text: text)) }
         }
         return lists.all
     }
@@ -143,6 +147,9 @@ package final class SiteSurvey: NodeFeature {
 
 /// Keeps the lists of gateways by their digests, also when those gateways have stopped.
 final class SiteLists: Sendable {
+    /// A member that is asked for the list with this tag.
+    typealias Source = (name: String, tag: String)
+
     /// Different lists that are kept; gateways with the same settings have the same tag.
     private static let limit: Int = 32
     /// Gateways that are asked for one list, since one may have been reloaded meanwhile.
@@ -153,17 +160,26 @@ final class SiteLists: Sendable {
     var all: [String: SiteList] { known.withLock(\.byTag) }
 
     /// Drops the lists that no gateway has any more, and returns whom to ask for the missing ones.
-    func sources(among gateways: [(name: String, tag: String, isAlive: Bool)], own: SiteList)
-        -> [String]
-    {
+    ///
+    /// `witnesses` are asked for a list that no living gateway has, as after this node's restart.
+    func sources(
+        among gateways: [(name: String, tag: String, isAlive: Bool)],
+        own: SiteList,
+        witnesses: () -> [String]
+    ) -> [Source] {
         let tags = Set<String>(gateways.map(\.tag))
-        return known.withLock { known in
+        let missing = known.withLock { known in
             known.add(own)
             known.keep(only: tags)
-            let missing = gateways.filter { $0.isAlive && known.byTag[$0.tag] == nil }
-            return Dictionary(grouping: missing, by: \.tag).values
+            return Dictionary(grouping: gateways.filter { known.byTag[$0.tag] == nil }, by: \.tag)
+                .map { (tag: $0, living: $1.filter(\.isAlive).map(\.name)) }
+                .sorted { $0.living.count > $1.living.count }
                 .prefix(max(0, Self.limit - known.byTag.count))
-                .flatMap { $0.prefix(Self.sourceLimit).map(\.name) }
+        }
+        return missing.flatMap { tag, living in
+            (living.isEmpty ? witnesses() : Array(living.prefix(Self.sourceLimit))).map {
+                ($0, tag)
+            }
         }
     }
 
@@ -171,3 +187,17 @@ final class SiteLists: Sendable {
 }
 
 extension SiteList: TaggedDocument {}
+
+extension GatewayFacts {
+    /// Puts the gateways' sites together; a list is `nil` if it is not known.
+    init(lists: [(gateway: String, list: SiteList?)]) {
+        self.init()
+        for (gateway, list) in lists.sorted(by: { $0.gateway < $1.gateway }) {
+            if list == nil { unlisted.append(gateway) }
+            for (host, services) in list?.services ?? [:] {
+                sites[host, default: .init()].gateways.append(gateway)
+                sites[host]?.services.formUnion(services)
+            }
+        }
+    }
+}
