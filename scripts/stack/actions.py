@@ -21,6 +21,7 @@ from trial import Trial
 
 Action = Callable[[Trial, Host], None]
 WEBS, WORKERS = NAMES[:2], NAMES[2:]
+OBSERVER_PORT = 8950
 
 
 def forwards_of(host: Host) -> Harm:
@@ -138,6 +139,38 @@ def deploy_what_cannot_start(trial: Trial, host: Host) -> None:
         result = host.attempt(commands("Deploy").replace("v2", next(trial.versions)))
     if result.returncode == 0 or shops(host) != before:
         raise Broken(f"the deploy exited with {result.returncode}, and left {shops(host)}")
+
+
+def update_so_that_none_starts(trial: Trial, host: Host) -> None:
+    """Updates the web hosts in place, each only if all is well; that must halt at the first."""
+    unit = shops(host)[0]
+    program = f"/opt/shop/{unit.removeprefix('shop@').removesuffix('.service')}/shop.py"
+    with trial.outage(host, Harm.NONE) as outage:
+        host.run(f"echo 'import missing_module' >>{program}; systemctl stop {unit}")
+        outage.breach, outage.held = f"the shop could not start at {host.name}", time.monotonic()
+        host.run(f"systemctl start --no-block {unit}")
+        gate = host.attempt(f"pingctl wait --well --timeout {3 * TRUTH_SECONDS}s")
+        if gate.returncode == 0:
+            raise Broken(f"the update went on, though the shop cannot start at {host.name}")
+        expect("the supervisor to try again", lambda: 1 < int(
+            host.run(f"systemctl show --value -p NRestarts {unit}")))
+        outage.repair = time.monotonic()
+        host.run(f"sed -i '$d' {program}; systemctl reset-failed {unit}")
+        expect("the shop to start", lambda: host.attempt(f"systemctl start {unit}").returncode == 0)
+
+
+def observe(trial: Trial, host: Host) -> None:
+    """The healthy stack must be well from outside too."""
+    keyring = "--keyring /var/lib/pingd/keyring"
+    host.run(f"systemd-run --unit observer pingd --observe web1 --observe-interval 1s {keyring} "
+             f"--http 127.0.0.1:{OBSERVER_PORT}")
+    for command in (f"status --url http://127.0.0.1:{OBSERVER_PORT}", f"inspect web1 {keyring}"):
+        try:
+            expect("all to be well",
+                   lambda command=command: host.attempt(f"pingctl {command}").returncode == 0)
+        except Broken:
+            host.run(f"pingctl {command}")
+    host.run("systemctl stop observer")
 
 
 def reload(trial: Trial, host: Host) -> None:

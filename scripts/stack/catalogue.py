@@ -22,6 +22,7 @@ from actions import (
     kill_shop,
     kill_worker,
     lose_power,
+    observe,
     reboot,
     reload,
     restart_worker,
@@ -34,6 +35,7 @@ from actions import (
     stop_holders,
     stop_node,
     stop_shop,
+    update_so_that_none_starts,
     without_power,
 )
 from guide import DATABASE, MONITOR
@@ -53,7 +55,7 @@ def is_quiet(action: Action, name: str) -> bool:
     if action is reboot:
         return name != DATABASE
     return action in (deploy, roll_back, reload, rotate_keys, restart, upgrade, restart_worker,
-                      drain, add_fifth_host, retire_fifth_host, add_alerts)
+                      drain, add_fifth_host, retire_fifth_host, add_alerts, observe)
 
 
 # Each action, with the hosts among which the seed draws.
@@ -61,7 +63,7 @@ PLANNED: list[tuple[Action, list[str]]] = [
     (deploy, WEBS), (deploy_what_cannot_start, WEBS), (reload, NAMES),
     (rotate_keys, NAMES), (upgrade, WEBS), (upgrade, WORKERS), (reboot, WEBS), (reboot, WORKERS),
     (restart_worker, WORKERS), (drain, WEBS), (roll_back, WEBS), (retire_fifth_host, ["back3"]),
-    (restart, NAMES),
+    (restart, NAMES), (observe, WORKERS),
 ]
 FAULTS: list[tuple[Action, list[str]]] = [
     (deploy_what_fails_orders, WEBS), (kill_shop, WEBS), (freeze_shop, WEBS),
@@ -69,14 +71,15 @@ FAULTS: list[tuple[Action, list[str]]] = [
     (destroy_host, NAMES), (destroy_holders, NAMES), (wipe_after_each_well, WEBS + WORKERS[1:]),
     (stop_node, WEBS), (stop_shop, WEBS), (stop_holders, WORKERS), (crash_node, NAMES),
     (stop_all_shops, WEBS), (stop_all_workers, WORKERS), (expire_certificate, WEBS),
-    (fail_reload, WEBS),
+    (fail_reload, WEBS), (update_so_that_none_starts, WEBS),
     *((fault, names) for fault in (kill_node, freeze_node, lose_power, isolate)
       for names in (WEBS, WORKERS)),
 ]
 ACTIONS = PLANNED + FAULTS
-# Every run begins with the rest of the guide, a crash and a stop, however slow the machine is.
+# Every run begins with the rest of the guide and three faults, however slow the machine is.
 OPENING: list[tuple[Action, str]] = [
     (deploy, "web1"), (rotate_keys, "web1"),
     (add_fifth_host, "back3"), (add_alerts, MONITOR), (upgrade, DATABASE),
-    (kill_node, "web2"), (stop_shop, "web1"),
+    (kill_node, "web2"), (stop_shop, "web1"), (update_so_that_none_starts, "web1"),
+    (observe, MONITOR),
 ]
