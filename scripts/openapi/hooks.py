@@ -27,7 +27,7 @@ MILLISECONDS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000
 # The least and the most seconds that every operation takes under these names.
 TIMES = {"timeout": (0.001, 60), "wait": (0, 300), "lease": (1, 300), "ttl": (1, 3600),
          "endStreams": (0, 86400), "delay": (0, 365 * 86400), "backoff": (0, 86400),
-         "sqsWait": (0, 20)}
+         "sqsWait": (0, 20), "maxWait": (1, 365 * 86400)}
 TIME = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt ].+")
 
 
@@ -254,7 +254,8 @@ def keep_rules_of_queues(case):
     body = case.body if isinstance(case.body, dict) else {}
     if case.path.endswith("/settings"):
         # A queue that is paused or delays its jobs would give no token below.
-        values = {"lease": "1m", "delay": "0s", "ttl": "24h", "backoff": "1s", "sqsWait": "20s"}
+        values = {"lease": "1m", "delay": "0s", "ttl": "24h", "backoff": "1s", "sqsWait": "20s",
+                  "maxWait": "1h"}
         for name, value in values.items():
             if body.get(name) is not None:
                 body[name] = value

@@ -147,8 +147,11 @@ extension RealPrograms {
             try scene.follow("consumer-stuck", on: "back1", ["pingctl consumers forget mailer": 0])
             try scene.follow(
                 "queue-without-worker",
-                ["pingctl consume --queue q -- COMMAND": 0],
-                values: ["-- COMMAND": "--count 1 -- true"]
+                [
+                    "pingctl consume --queue q -- COMMAND": 0,
+                    "pingctl queues settings q --max-wait DURATION": 2, "pingctl queues purge q": 2,
+                ],
+                values: ["-- COMMAND": "--count 1 -- true", "DURATION": "1h"]
             )
             try scene.follow("holder-away", ["pingctl doctor": 1, "pingctl forget back2": 0])
         }
