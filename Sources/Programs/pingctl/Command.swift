@@ -136,6 +136,10 @@ enum DurationText {
         try read(text, least: .zero, most: .seconds(365 * 86_400))
     }
 
+    static func secondToYear(_ text: String) throws -> Duration {
+        try read(text, least: .seconds(1), most: .seconds(365 * 86_400))
+    }
+
     private static func read(
         _ text: String,
         least: Duration,

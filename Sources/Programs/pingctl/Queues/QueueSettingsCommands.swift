@@ -52,7 +52,7 @@ struct QueueSettingsCommand: NodeCommand {
             "How long after its delay a job may start, 1s to 365d.",
             valueName: "duration"
         ),
-        transform: DurationText.upToAYear
+        transform: DurationText.secondToYear
     )
     var ttl: Duration?
 
@@ -78,7 +78,7 @@ struct QueueSettingsCommand: NodeCommand {
             "How long a due job may wait without an alarm, 1s to 365d; for a worker on a timer.",
             valueName: "duration"
         ),
-        transform: DurationText.upToAYear
+        transform: DurationText.secondToYear
     )
     var maxWait: Duration?
 
