@@ -231,7 +231,7 @@ import Testing
             try Settings.refusal(["--http-token-file", empty.path])
                 == StartFailure(
                     sentence: "--http-token-file: \(empty.path) has no token; "
-                        + "make one with: head -c 32 /dev/urandom | base64 > \(empty.path)",
+                        + "make one with: openssl rand -hex 32 > \(empty.path)",
                     exitStatus: .configuration
                 )
         )

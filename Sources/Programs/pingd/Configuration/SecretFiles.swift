@@ -108,7 +108,7 @@ enum TokenFile {
         guard !tokens.isEmpty else {
             throw SettingError(
                 "\(path) has no token",
-                nextStep: "make one with: head -c 32 /dev/urandom | base64 > "
+                nextStep: "make one with: openssl rand -hex 32 > "
                     + ShellWord.quoted(path),
                 ofTarget: true
             )
