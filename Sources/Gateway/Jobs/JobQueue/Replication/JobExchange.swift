@@ -324,13 +324,16 @@ package struct JobExchange: Sendable {
     }
 
     /// Takes the next step for these jobs now, wherever the sweep is.
-    mutating func place<Table: JobTable>(_ ids: [Job.ID], in table: inout Table, at now: Instant)
-        throws(Table.Failure)
-    {
+    mutating func place<Table: JobTable>(
+        _ ids: [Job.ID],
+        areAwaited: Bool = false,
+        in table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) {
         for id in ids {
             guard let former = try table.record(id) else { continue }
             var record = former
-            replica.place(&record, at: now)
+            replica.place(&record, isAwaited: areAwaited, at: now)
             if record != former { try table.save(record) }
         }
     }

@@ -191,7 +191,9 @@ struct Replica: Sendable {
     ///
     /// The holders become replicas first. Once they have the job, the first becomes the primary,
     /// and that one drops the other replicas.
-    mutating func place(_ record: inout JobRecord, at now: Instant) {
+    ///
+    /// - `isAwaited`: whether a client waits for a second copy, and so for nobody's restart.
+    mutating func place(_ record: inout JobRecord, isAwaited: Bool = false, at now: Instant) {
         guard record.endedAt == nil else { return placeTombstone(&record, at: now) }
         let replicas = record.job.replicas
         let queue = record.job.queue
@@ -200,7 +202,9 @@ struct Replica: Sendable {
         let isInPlace =
             record.job.primary == holders.first && replicas.count == holders.count
             && holders.allSatisfy(replicas.contains) && replicas.contains(name)
-        if isInPlace, !record.copies.contains(where: { isMissing($0, at: now) }) { return }
+        if isInPlace, !isAwaited, !record.copies.contains(where: { isMissing($0, at: now) }) {
+            return
+        }
         func isCurrent(_ member: String) -> Bool {
             guard member != name else { return !record.isDamaged }
             return record[member]?.state == .current && record[member]?.ownRun == epoch
@@ -212,10 +216,10 @@ struct Replica: Sendable {
         }
         // Clients ask the second holder while the first does not answer.
         guard let server = holders.first(where: members.answers) ?? holders.first else { return }
-        let waits: Bool = awaitsRestart(record, server: server, at: now)
+        let waits: Bool = !isAwaited && awaitsRestart(record, server: server, at: now)
         guard !waits || record.job.primary == name && server != name, claim(&record, at: now)
         else { return }
-        let missing = (holders + substitute(for: record, at: now)).filter {
+        let missing = (holders + substitute(for: record, isAwaited: isAwaited, at: now)).filter {
             !record.job.replicas.contains($0)
         }
         if !missing.isEmpty, !waits {
@@ -267,9 +271,10 @@ struct Replica: Sendable {
     }
 
     /// Another member for the second copy, if no other replica has the job or can store it.
-    func substitute(for record: JobRecord, at now: Instant) -> [String] {
+    func substitute(for record: JobRecord, isAwaited: Bool = false, at now: Instant) -> [String] {
         let isStuck = record.copies.allSatisfy {
-            members.isAway($0.member) || isMissing($0, at: now) && !members.takesJobs($0.member)
+            members.isAway($0.member)
+                || (isAwaited || isMissing($0, at: now)) && !members.takesJobs($0.member)
         }
         guard isStuck, let partner = members.partner(of: name, in: record.job.queue),
             record.job.settings == nil || members.form(of: partner) >= .second

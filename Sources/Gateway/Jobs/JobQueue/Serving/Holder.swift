@@ -54,7 +54,7 @@ package struct Holder: Sendable {
     private var deferred: [(request: QueueRequest, ticket: Ticket)] = []
     /// Leases to give back as soon as the replicas of their jobs have answered.
     private var undelivered: [LeaseToken] = []
-    /// Whether a member has fallen silent or is full, so that senders need another one.
+    /// Whether senders may wait for a copy at a member that is silent, full or away.
     private var needsSubstitutes: Bool = false
     private var refusesWorkers: Bool = false
     private var refusesAll: Bool = false
@@ -151,7 +151,7 @@ package struct Holder: Sendable {
             undelivered.append(token)
         }
         if Swift.exchange(&needsSubstitutes, with: false) {
-            try exchange.place(senders.uncopied, in: &table, at: now)
+            try exchange.place(senders.uncopied, areAwaited: true, in: &table, at: now)
         }
         outputs += try workers.serve(by: &exchange, in: &table, at: now)
         for (member, call) in try exchange.advance(to: now, in: &table) {
@@ -321,6 +321,7 @@ package struct Holder: Sendable {
             try requests.add(job.content, as: job.id, to: queue, options, in: &table, at: now)
         }
         let subject = WaitingSenders.Subject.jobs(isRepeated: new.count < jobs.count)
+        if uncopied.count > new.count { needsSubstitutes = true }
         senders.add(asked.ticket, of: subject, in: queue, awaiting: uncopied, at: now)
         return nil
     }
