@@ -340,6 +340,14 @@ extension NodeProcess {
         #expect(try damaged.ask("GET /status").body.contains("jobs-damaged"))
     }
 
+    @Test func `a node without jobs is drained without a wait`() throws {
+        let cluster = try Cluster(holders: 2)
+        let start = ContinuousClock.now
+        let drained = try cluster.holder(0).ask("POST /jobs/drain?timeout=1m")
+        #expect(.now - start < .seconds(60), "the drain has waited for its timeout")
+        #expect(try drained.decoded(HoldingBody.self).holding == false)
+    }
+
     @Test func `a request that is refused stores nothing`() throws {
         let node = try NodeProcess(
             "one",
