@@ -2022,12 +2022,43 @@ paths:
         '503': { $ref: '#/components/responses/NoHolder' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /queues/{name}/free:
+    post:
+      operationId: freeJobs
+      summary: End the leases of running jobs
+      description: >-
+        That is a failed attempt without a back-off; a worker that lives goes on with its job. It
+        needs the permission `operate`.
+      tags: [queues]
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/JobIds' }
+            example: { ids: [1f0c9a5e3b7d42a80000000001c4e1d2] }
+      responses:
+        '200':
+          description: What was done.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/SteeredJobs' }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '409': { $ref: '#/components/responses/HolderOutdated' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/NoHolder' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /queues/{name}/purge:
     post:
       operationId: purgeQueue
       summary: Delete the jobs of a queue
       description: >-
-        Dead letters and settings stay, and so do jobs that are added meanwhile. A holder that is away
+        Dead letters and settings stay, and so do jobs that are added after the `cutoff`. A holder that is away
         deletes its copies on its return. It needs the permission `operate`, which a token for a queue
         does not give.
       tags: [queues]
@@ -6451,6 +6482,9 @@ components:
         state:
           type: string
           description: '`waiting`, `running`, `delayed`, `dead`, `damaged` or `done`.'
+        cancelled:
+          type: boolean
+          description: True if an operator has cancelled, purged or discarded the job; otherwise absent.
         attempt: { type: integer, minimum: 0, description: The attempts that have begun. }
         attempts: { $ref: '#/components/schemas/JobAttempts' }
         addedAt: { type: string, format: date-time, description: Absent for a job of 0.5.0. }
@@ -6498,11 +6532,11 @@ components:
         unknown:
           type: array
           items: { type: string }
-          description: The ids of no job; for `run`, of no delayed job.
+          description: The ids of no job; for `run`, of no delayed job; for `free`, of no running one.
         notKnown:
           type: array
           items: { type: string }
-          description: Members that could not be asked, and may have the unknown jobs.
+          description: Members that could not be asked, and may have these jobs.
     PurgeRequest:
       type: object
       additionalProperties: false
@@ -6512,13 +6546,18 @@ components:
           minItems: 1
           items: { type: string, enum: [waiting, delayed, running] }
           description: Which jobs; by default all three. A single state needs no list.
+        cutoff:
+          type: string
+          format: date-time
+          description: Jobs that were added later stay; by default now. A time in the future gets 400.
     PurgedJobs:
       type: object
       required: [queue, deleted, more, notKnown]
       properties:
         queue: { type: string }
         deleted: { type: integer, minimum: 0 }
-        more: { type: boolean, description: 'True if 10 s were not enough: repeat the request.' }
+        more: { type: boolean, description: 'True if 10 s were not enough: repeat the request with this `cutoff`.' }
+        cutoff: { type: string, format: date-time, description: Jobs that were added later have stayed. }
         notKnown:
           type: array
           items: { type: string }
@@ -6537,6 +6576,10 @@ components:
         maxWait: { type: string, description: How long a due job may wait before that is a fault. }
         paused: { type: boolean, description: Whether workers get no jobs. }
         copies: { type: integer, minimum: 1, maximum: 2, description: 'After a change, the disks that have it.' }
+        notKnown:
+          type: array
+          items: { type: string }
+          description: Members that could not be asked, and may use other settings. Absent within a queue.
     QueueSettingsChange:
       type: object
       additionalProperties: false
@@ -6682,6 +6725,10 @@ components:
           type: integer
           minimum: 0
           description: The dead letters that the queue still has.
+        notKnown:
+          type: array
+          items: { type: string }
+          description: Members that could not be asked, and may have more dead letters.
         after: { $ref: '#/components/schemas/JobId' }
     JobQueue:
       type: object

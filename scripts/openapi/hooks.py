@@ -264,6 +264,8 @@ def keep_rules_of_queues(case):
         return
     if case.method == "GET" and case.path.endswith("/jobs"):
         (case.query or {}).pop("after", None)
+    if "cutoff" in body:
+        body["cutoff"] = "2026-01-01T00:00:00Z"
     if "attributes" in body:
         values = body["attributes"].values()
         body["attributes"] = {f"a{n}": value[:100] for n, value in enumerate(values)}

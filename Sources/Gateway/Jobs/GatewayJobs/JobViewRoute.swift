@@ -10,14 +10,11 @@ import JobQueue
 import Reactor
 
 /// `GET /queues/{name}/jobs` and `/jobs/{id}`: what those who debug a job need to see.
-///
-/// All members with a disk are asked, because a job may be on its way to new holders.
 struct JobViewRoute: Sendable {
     private static let listed: [JobView.State] = [.waiting, .running, .delayed, .damaged]
 
     let client: QueueClient
     let admission: AccessControl
-    private var census: QueueCensus { QueueCensus(client: client) }
 
     func add(to router: inout Router) {
         let limit = Deadline.holder()
@@ -37,12 +34,10 @@ struct JobViewRoute: Sendable {
             throw .invalidRequest(field: "id", reason: "The id of a job is 32 hexadecimal digits.")
         }
         guard id.isOf(queue: queue) else { throw .noJob(in: queue, notKnown: []) }
-        let view = try client.view()
-        let replies = await census.ask(view.present, QueueRequest(.show(id), in: queue))
-        let found: [JobView] = replies.values.flatMap(\.jobs)
-        let notKnown: [String] = view.notKnown(beside: replies)
+        var census = QueueCensus(of: queue, by: client)
+        let found: [JobView] = try await census.askAll(.show(id)).values.flatMap(\.jobs)
         guard let latest = found.max(by: { $1.job.supersedes($0.job) }) else {
-            throw .noJob(in: queue, notKnown: notKnown)
+            throw .noJob(in: queue, notKnown: census.notKnown)
         }
         // A damaged copy matters only if there is no good one.
         let content: JobContent? = found.lazy.compactMap(\.content).first
@@ -52,7 +47,8 @@ struct JobViewRoute: Sendable {
             of: shown,
             content: showsContent(to: request) && shown.state != .done ? content : nil
         )
-        body.notKnown = notKnown
+        body.cancelled = found.contains(where: \.job.history.isCancelled) ? true : nil
+        body.notKnown = census.notKnown
         return Response(json: body)
     }
 
@@ -62,20 +58,18 @@ struct JobViewRoute: Sendable {
         let state = try Self.state(in: request.query)
         let limit = try request.query.jobLimit(standard: 100)
         let cursor: JobCursor? = try request.query.single("after").map(Self.cursor)
-        let view = try client.view()
+        var census = QueueCensus(of: queue, by: client)
         // The pages go through the members in the order of their names.
-        let members: [String] = view.present.filter { $0 >= cursor?.member ?? "" }
-        func page(after position: JobPosition?) -> QueueRequest {
-            QueueRequest(.list(state, after: position, limit: limit), in: queue)
+        let all: [String] = try census.members
+        let members: [String] = all.filter { $0 >= cursor?.member ?? "" }
+        let actions: [String: QueueRequest.Action] = all.reduce(into: [:]) { actions, member in
+            let position: JobPosition? = member == cursor?.member ? cursor?.position : nil
+            actions[member] =
+                member >= cursor?.member ?? ""
+                ? .list(state, after: position, limit: limit) : .probe(wasSilent: false)
         }
-        let begun: [String] = members.filter { $0 == cursor?.member }
-        let census: QueueCensus = census
-        let rest: QueueRequest = page(after: cursor?.position)
-        async let continued = census.ask(begun, rest)
-        let replies = await census.ask(members.filter { $0 != cursor?.member }, page(after: nil))
-            .merging(continued) { reply, _ in reply }
-        let silent: [String] = members.filter { replies[$0] == nil }
-        var body = JobPageBody(queue: queue, notKnown: (view.absent + silent).sorted())
+        let replies: [String: QueueReply] = await census.ask(ControlRound(actions))
+        var body = JobPageBody(queue: queue, notKnown: census.notKnown)
         let filled: [String] = members.filter {
             replies[$0].map { $0 != .jobs([], next: nil) } == true
         }
@@ -83,7 +77,13 @@ struct JobViewRoute: Sendable {
             return Response(json: body)
         }
         let (clock, showsContent) = (JobClock(), showsContent(to: request))
-        body.jobs = jobs.map { clock.body(of: $0, content: showsContent ? $0.content : nil) }
+        // A primary that only seems gone to another member lists its jobs itself.
+        let own: [JobView] = jobs.filter {
+            $0.job.primary == member || replies[$0.job.primary] == nil
+        }
+        body.jobs = (state == .damaged ? jobs : own).map {
+            clock.body(of: $0, content: showsContent ? $0.content : nil)
+        }
         let following: JobCursor? =
             next.map { JobCursor(member: member, position: $0) }
             ?? filled.dropFirst().first.map { JobCursor(member: $0, position: nil) }
@@ -161,13 +161,6 @@ struct JobClock {
 
 extension JobContent {
     var shownAttributes: [String: String]? { encodedAttributes.isEmpty ? nil : attributes }
-}
-
-extension HolderDirectory.View {
-    /// The members that may have jobs, and have given none of these replies.
-    func notKnown(beside replies: [String: QueueReply]) -> [String] {
-        (absent + present.filter { replies[$0] == nil }).sorted()
-    }
 }
 
 extension QueueReply {

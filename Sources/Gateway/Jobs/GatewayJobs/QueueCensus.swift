@@ -1,66 +1,107 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayAPI
 import GatewayCluster
 import GatewayRequests
 import JobQueue
 import Memberlist
+import Reactor
 
-/// Adds up what the members have of the queues.
+/// Asks every member that may have jobs of a queue, for one request; see `QueueControl`.
 struct QueueCensus: Sendable {
-    /// How long the members may take together.
-    static let timeout: Duration = .seconds(3)
+    private static let callsAtOnce: Int = 128
 
-    let client: QueueClient
+    private let client: QueueClient
+    /// Empty for all queues.
+    private let queue: String
+    private(set) var answers = HolderAnswers()
 
-    /// Counts one queue at all members that may have jobs of it.
-    func queue(_ name: String) async throws(Problem) -> QueueBody {
-        let view = try client.view()
-        let all = await count(name, at: view.present, view)
-        var body = all.queues.first { $0.name == name } ?? QueueBody(name: name)
-        body.notKnown = all.notKnown
-        return body
+    init(of queue: String, by client: QueueClient) {
+        self.queue = queue
+        self.client = client
     }
 
-    /// - `name`: empty for all queues.
-    func count(_ name: String, at members: [String], _ view: HolderDirectory.View) async
-        -> QueuesBody
-    {
-        let replies = await ask(members, about: name, within: Self.timeout)
-        let (queues, answered) = Self.sum(replies, view, including: name)
-        let silent = members.filter { !answered.contains($0) }
-        return QueuesBody(queues: queues, notKnown: (view.absent + silent).sorted())
-    }
+    /// The members that may have jobs, and are away or have missed a round.
+    var notKnown: [String] { answers.missed.union(client.directory.view?.absent ?? []).sorted() }
 
-    /// - `name`: empty for all queues.
-    func ask(_ members: [String], about name: String, within timeout: Duration) async
-        -> [String: QueueReply]
-    {
-        await ask(members, QueueRequest(.count, in: name), within: timeout)
+    var members: [String] {
+        get throws(Problem) { answers.worthAsking(try client.view().present) }
     }
 
     /// Returns the replies of the members that have done what is asked.
-    func ask(_ members: [String], _ request: QueueRequest, within timeout: Duration = timeout) async
+    @discardableResult
+    mutating func askAll(_ action: QueueRequest.Action) async throws(Problem) -> [String:
+        QueueReply]
+    {
+        await ask(ControlRound(action, for: try members))
+    }
+
+    mutating func carryOut<Control: QueueControl>(_ control: consuming Control)
+        async throws(Problem) -> Control
+    {
+        while let round = control.nextRound(among: try members, at: MonotonicClock.now) {
+            if round.pause > .zero { try? await Task.sleep(for: round.pause) }
+            guard !Task.isCancelled else { throw .holderUnavailable([]) }
+            await ask(round, within: control.timeout)
+            control.take(answers)
+        }
+        return control
+    }
+
+    /// Brings a change to the primary of each job; returns the ids that no member has changed.
+    mutating func steer(
+        _ ids: [Job.ID],
+        by action: @escaping @Sendable ([Job.ID]) -> QueueRequest.Action
+    ) async throws(Problem) -> [Job.ID] {
+        let steering: JobSteering = try await carryOut(JobSteering(ids, by: action))
+        guard steering.open.isEmpty else { throw .holderUnavailable(notKnown) }
+        return ids.filter { !steering.changed.contains($0) }
+    }
+
+    @discardableResult
+    mutating func ask(_ round: ControlRound, within timeout: Duration = QueueBudget.round) async
         -> [String: QueueReply]
     {
         let view: QueueMembers? = client.directory.view?.members
-        let byForm = Dictionary(grouping: members) { view?.form(of: $0) ?? .second }
-        var replies: [String: CallResult] = [:]
-        await FanOut.ask(byForm.filter { $0.key >= request.leastForm }) { [client] form, asked in
+        let start: Instant = MonotonicClock.now
+        answers.beginRound()
+        await FanOut.ask(Array(round.actions), atMost: Self.callsAtOnce) {
+            [client, queue] member, action -> QueueReply? in
+            let request = QueueRequest(action, in: queue, form: view?.form(of: member) ?? .second)
+            guard request.form >= request.leastForm else { return nil }
+            let left: Duration = max(.milliseconds(1), start + timeout - MonotonicClock.now)
             // A call to this node itself works too, and so has the same time limit.
-            await client.access.callEach(
-                .queue,
-                of: asked,
-                body: request.bytes(in: form),
-                within: timeout
-            )
-        } take: { _, results in
-            replies.merge(results) { reply, _ in reply }
+            let body: [UInt8]? = try? await client.access
+                .call(.queue, of: member, body: request.bytes, within: left)
+            return body.flatMap(QueueReply.read)
+        } take: { call, reply in
+            answers.note(reply, of: call.key, after: MonotonicClock.now - start)
         }
-        return
-            replies
-            .compactMapValues { (try? $0.get()).flatMap(QueueReply.read) }
-            .filter { $1 != .later && $1 != .failed }
+        return answers.replies
+    }
+
+    /// Throws if the latest round has no reply of a member that holds the queue.
+    func requireHolder() throws(Problem) {
+        let members: QueueMembers = try client.view().members
+        let holders: [String] = members.servers(of: queue)
+        guard !holders.contains(where: answers.replies.keys.contains) else { return }
+        throw holders.isEmpty && !members.mayGetHolder ? .noHolder : .holderUnavailable(holders)
+    }
+
+    // MARK: Counting
+
+    mutating func countAll() async throws(Problem) -> QueuesBody {
+        let replies: [String: QueueReply] = try await askAll(.count)
+        let queues: [QueueBody] = Self.sum(replies, try client.view(), including: queue).queues
+        return QueuesBody(queues: queues, notKnown: notKnown)
+    }
+
+    mutating func count() async throws(Problem) -> QueueBody {
+        let all: QueuesBody = try await countAll()
+        var body: QueueBody = all.queues.first { $0.name == queue } ?? QueueBody(name: queue)
+        body.notKnown = all.notKnown
+        return body
     }
 
     /// Returns the queues sorted by name, and the members that have counted.
@@ -78,14 +119,18 @@ struct QueueCensus: Sendable {
             guard case .counts(let counts, let limit) = reply else { continue }
             limits[member] = limit
             for count in counts where QueueName.isValid(count.queue) {
-                queues[count.queue, default: QueueBody(name: count.queue)].add(count)
+                queues[count.queue, default: QueueBody(name: count.queue)]
+                    .add(count.without(jobsOf: replies.keys.contains))
                 settings[count.queue] = StoredSettings.later(settings[count.queue], count.settings)
             }
         }
         let bodies = queues.values.sorted { $0.name < $1.name }.compactMap {
             counted -> QueueBody? in
             var body = counted
-            body.settings = settings[body.name]?.values.map { QueueSettingsBody($0) }
+            // 0.6.0 has stored empty settings.
+            if let values = settings[body.name]?.values, values != QueueSettings() {
+                body.settings = QueueSettingsBody(values)
+            }
             // Only deleted settings are left of this queue.
             guard body != QueueBody(name: body.name) || body.name == name else { return nil }
             body.holders = view.members.servers(of: body.name)

@@ -247,7 +247,7 @@ package final class QueueClient: Sendable {
 
 extension QueueMembers {
     /// Whether a member with a disk is away, and so may be restarting.
-    fileprivate var mayGetHolder: Bool { members.values.contains { $0.holderState == .away } }
+    var mayGetHolder: Bool { members.values.contains { $0.holderState == .away } }
 
     /// Refuses a request that the member cannot read, because it has 0.5.0.
     fileprivate func check(_ request: QueueRequest, for member: String) throws(Problem) {

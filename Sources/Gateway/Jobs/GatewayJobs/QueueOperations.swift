@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 package import GatewayAPI
 import GatewayCluster
 package import GatewayRequests
@@ -10,8 +11,6 @@ import WireSecurity
 /// What clients do with a queue besides working, whether they speak the HTTP API or SQS.
 extension QueueClient {
     package static let purgedStates: Set<JobView.State> = [.waiting, .delayed, .running]
-    /// How long one purge works; its result says if there is more.
-    package static let purgeTime: Duration = .seconds(10)
 
     /// How many other changes of the same settings one may meet.
     private static let revisionAttempts: Int = 100
@@ -20,7 +19,6 @@ extension QueueClient {
     package static var nextRevision: UInt64 { UInt64(max(0, WallClock.microseconds / 1_000)) }
 
     package var localName: String { access.roster.localName }
-    private var census: QueueCensus { QueueCensus(client: self) }
 
     /// Gives the jobs their ids, and stores all of them or none.
     ///
@@ -65,9 +63,9 @@ extension QueueClient {
         )
     }
 
-    /// The queue's settings, `nil` if it has none, and the disks that have the change.
+    /// The queue's settings, `nil` if it has none, and the disks and the revision of the change.
     package func settings(of queue: String, after change: SettingsChange? = nil)
-        async throws(Problem) -> (values: QueueSettings?, copies: Int)
+        async throws(Problem) -> (values: QueueSettings?, copies: Int, revision: UInt64?)
     {
         if change != nil {
             try requireUpgrade(to: QueueRequest(.settings(change), in: queue).leastForm)
@@ -75,7 +73,7 @@ extension QueueClient {
         var change: SettingsChange? = change
         for _ in 0..<Self.revisionAttempts {
             switch try await ask(QueueRequest(.settings(change), in: queue)) {
-            case (.settings(let values, let copies), _): return (values, copies)
+            case (.settings(let values, let copies), _): return (values, copies, change?.revision)
             // Another node's clock is ahead, or its change has come in between.
             case (.superseded(let revision), _):
                 change?.revision = max(revision + 1, Self.nextRevision)
@@ -87,75 +85,48 @@ extension QueueClient {
         throw .holderUnavailable([])
     }
 
+    /// For a client that can do without the settings: it fails only if an `add` would fail too.
+    package func settingsIfKnown(of queue: String) async throws(Problem)
+        -> (values: QueueSettings?, isKnown: Bool)
+    {
+        if try !view().members.areHoldersMissing(of: queue),
+            let known = try? await settings(of: queue)
+        {
+            return (known.values, true)
+        }
+        _ = try await ask(QueueRequest(.add([], minCopies: 1), in: queue))
+        return (nil, false)
+    }
+
     package func count() async throws(Problem) -> QueuesBody {
-        let view = try view()
-        return await census.count("", at: view.present, view)
+        var census = QueueCensus(of: "", by: self)
+        return try await census.countAll()
     }
 
     package func count(_ queue: String) async throws(Problem) -> QueueBody {
-        try await census.queue(queue)
+        var census = QueueCensus(of: queue, by: self)
+        return try await census.count()
     }
 
-    /// Asks all members with a disk, so a deleted job is gone from each copy that can be reached.
-    package func purge(_ queue: String, of states: Set<JobView.State> = purgedStates)
+    /// Deletes the jobs that were added by `cutoff`, in milliseconds since 1970.
+    package func purge(
+        _ queue: String,
+        of states: Set<JobView.State> = purgedStates,
+        by cutoff: Int64
+    )
         async throws(Problem) -> PurgedJobsBody
     {
         try requireUpgrade()
-        let view = try view()
-        let start = ContinuousClock.now
+        let now: Instant = MonotonicClock.now
+        // The cutoff's own millisecond belongs to it.
+        let age: Duration = .microseconds(max(0, WallClock.microseconds - (cutoff + 1) * 1_000))
+        var census = QueueCensus(of: queue, by: self)
+        let purge = try await census.carryOut(QueuePurge(states, addedBy: now - age, at: now))
         var body = PurgedJobsBody(queue: queue)
-        var cutoffs: [String: JobPurge.Cutoff] = await FanOut.answers(of: view.present) { [self] in
-            await cutoff(at: $0, for: queue, since: start)
-        }.compactMapValues(\.self)
-        // First each member deletes and counts its own jobs, and then the copies that it still has.
-        for includesCopies in [false, true] where !body.more {
-            await FanOut.ask(cutoffs) { [self] member, cutoff in
-                let steps = JobPurge(states, upTo: cutoff, includesCopies: includesCopies)
-                return await purge(steps, in: queue, at: member, until: start + Self.purgeTime)
-            } take: { asked, result in
-                body.deleted += result.deleted
-                body.more = body.more || result.hasMore == true
-                if result.hasMore == nil { cutoffs[asked.0] = nil }
-            }
-        }
-        body.notKnown = (view.absent + view.present.filter { cutoffs[$0] == nil }).sorted()
+        body.deleted = purge.deleted
+        body.more = purge.hasMore
+        body.cutoff = Timestamp.rfc3339(unixMilliseconds: cutoff)
+        body.notKnown = census.notKnown
         return body
-    }
-
-    /// The start of a purge on a member's clock; `nil` if the member does not answer.
-    ///
-    /// The answer is late by the time that the call took to get there, so a slow call is made anew.
-    private func cutoff(at member: String, for queue: String, since start: ContinuousClock.Instant)
-        async -> JobPurge.Cutoff?
-    {
-        var cutoff: JobPurge.Cutoff?
-        for _ in 0..<2 {
-            let sent = ContinuousClock.now
-            let request = QueueRequest(.cutoff(age: sent - start), in: queue)
-            let replies = await census.ask([member], request, within: QueueBudget.request)
-            guard case .cutoff(let told) = replies[member] else { return nil }
-            cutoff = told
-            if .now - sent < .milliseconds(50) { break }
-        }
-        return cutoff
-    }
-
-    /// Purges one member, page by page; `hasMore` is `nil` if the member stops answering.
-    private func purge(
-        _ first: JobPurge,
-        in queue: String,
-        at member: String,
-        until end: ContinuousClock.Instant
-    ) async -> (deleted: Int, hasMore: Bool?) {
-        var step: JobPurge = first
-        var deleted: Int = 0
-        repeat {
-            let request = QueueRequest(.purge(step), in: queue)
-            let replies = await census.ask([member], request, within: QueueBudget.request)
-            guard case .purged(let count, let next) = replies[member] else { return (deleted, nil) }
-            deleted += count
-            step.after = next
-        } while step.after != nil && .now < end
-        return (deleted, step.after != nil)
     }
 }

@@ -115,8 +115,15 @@ package final class QueueWatch: Sendable {
         guard let view = client.directory.view else { return nil }
         let members = view.present.filter { !silent.contains($0) }
         let start = ContinuousClock.now
-        let replies = await QueueCensus(client: client).ask(members, about: "", within: timeout)
+        let replies = await counts(of: "", at: members, within: timeout)
         return report(of: replies, asked: members, view, since: start)
+    }
+
+    private func counts(of queue: String, at members: [String], within timeout: Duration) async
+        -> [String: QueueReply]
+    {
+        var census = QueueCensus(of: queue, by: client)
+        return await census.ask(ControlRound(.count, for: members), within: timeout)
     }
 
     /// Shares one reading among all who wait, so that nothing piles up before a hanging disk.
@@ -144,14 +151,13 @@ package final class QueueWatch: Sendable {
             {
                 return latest
             }
-            let census = QueueCensus(client: client)
             let subject = queues.count == 1 ? queues.joined() : ""
             let inquiry = Inquiry(
                 queues: queues,
                 members: members,
                 addition: addition,
                 start: .now,
-                replies: Task { await census.ask(members, about: subject, within: Self.timeout) }
+                replies: Task { await counts(of: subject, at: members, within: Self.timeout) }
             )
             latest = inquiry
             return inquiry

@@ -19,11 +19,10 @@ struct QueuesRoute: Sendable {
     private static let workTime: Duration = .seconds(10)
 
     let client: QueueClient
-    private var census: QueueCensus { QueueCensus(client: client) }
 
     func add(to router: inout Router) {
-        let limit = Deadline.holder(after: QueueCensus.timeout)
-        let long = Deadline.holder(after: QueueCensus.timeout + Self.workTime)
+        let limit = Deadline.holder(after: QueueBudget.round)
+        let long = Deadline.holder(after: QueueBudget.round + Self.workTime)
         router.on(.get, "/queues", for: .read, within: limit, respond: list)
         router.on(.get, "/queues/{name}", for: .read, within: limit, respond: show)
         router.on(.get, "/queues/{name}/dead", for: .read, within: limit, respond: listDead)
@@ -42,7 +41,7 @@ struct QueuesRoute: Sendable {
 
     private func show(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
-        return Response(json: try await census.queue(request.queueName()))
+        return Response(json: try await client.count(request.queueName()))
     }
 
     private func listDead(_ request: Request) async throws(Problem) -> Response {
@@ -51,8 +50,8 @@ struct QueuesRoute: Sendable {
         try query.allow("after", "limit")
         let after = try query.single("after").map(Self.cursor)
         let limit = try query.jobLimit(standard: 100)
-        let letters = try await deadLetters(
-            of: queue,
+        var census = QueueCensus(of: queue, by: client)
+        let letters = try await census.deadLetters(
             after: after,
             limit: limit,
             hasPayloads: true
@@ -73,7 +72,7 @@ struct QueuesRoute: Sendable {
             job.failures = clock.failures(in: letter.history)
             return job
         }
-        let all = try await census.queue(queue)
+        let all: QueueBody = try await census.count()
         return Response(
             json: DeadJobsBody(
                 queue: queue,
@@ -84,24 +83,14 @@ struct QueuesRoute: Sendable {
         )
     }
 
-    private func deadLetters(
-        of queue: String,
-        after: Job.ID?,
-        limit: Int = QueueRequest.jobLimit,
-        hasPayloads: Bool = false
-    ) async throws(Problem) -> [QueueReply.DeadLetter] {
-        let (reply, member) = try await client.ask(
-            QueueRequest(.listDead(after: after, limit: limit, hasPayloads: hasPayloads), in: queue)
-        )
-        guard case .dead(let letters) = reply else { throw .holderUnavailable([member]) }
-        return letters
-    }
-
     private func endDead(_ request: Request, isDiscarded: Bool) async throws(Problem) -> Response {
         try request.query.allow()
         let queue = try request.queueName()
+        var census = QueueCensus(of: queue, by: client)
         func end(_ ids: [Job.ID]) async throws(Problem) -> [Job.ID] {
-            try await client.change(ids, in: queue) { .endDead($0, isDiscarded: isDiscarded) }
+            let unknown = try await census.steer(ids) { .endDead($0, isDiscarded: isDiscarded) }
+            if !unknown.isEmpty { try census.requireHolder() }
+            return unknown
         }
         var body = DeadJobsResultBody(queue: queue, done: 0, unknown: [], left: 0, after: nil)
         switch try Self.selection(in: request, of: queue) {
@@ -112,7 +101,7 @@ struct QueuesRoute: Sendable {
             let deadline = ContinuousClock.now + Self.workTime
             // Each letter comes once, also if it fails again at once.
             while body.after == nil,
-                case let ids = try await deadLetters(of: queue, after: after).map(\.id),
+                case let ids = try await census.deadLetters(after: after).map(\.id),
                 let last = ids.last
             {
                 body.done += try await ids.count - end(ids).count
@@ -120,7 +109,8 @@ struct QueuesRoute: Sendable {
                 if .now >= deadline { body.after = last.jobText }
             }
         }
-        body.left = try await census.queue(queue).dead
+        body.left = try await census.count().dead
+        body.notKnown = census.notKnown
         return Response(json: body)
     }
 
@@ -152,5 +142,23 @@ struct QueuesRoute: Sendable {
             throw .invalidRequest(field: "after", reason: reason)
         }
         return id
+    }
+}
+
+extension QueueCensus {
+    /// The next dead letters of all members; none only at their end.
+    fileprivate mutating func deadLetters(
+        after first: Job.ID?,
+        limit: Int = QueueRequest.jobLimit,
+        hasPayloads: Bool = false
+    ) async throws(Problem) -> [QueueReply.DeadLetter] {
+        var after: Job.ID? = first
+        while true {
+            try await askAll(.listDead(after: after, limit: limit, hasPayloads: hasPayloads))
+            try requireHolder()
+            let page = answers.deadLetters(limit: limit)
+            guard page.letters.isEmpty, let next = page.after else { return page.letters }
+            after = next
+        }
     }
 }

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayAPI
 import GatewayRequests
 import HTTP1
 import HTTPServer
 import JSONText
 import JobQueue
+import Reactor
 
 /// `GET`, `PATCH` and `DELETE /queues/{name}/settings`.
 struct SettingsRoute: Sendable {
     let client: QueueClient
 
     func add(to router: inout Router) {
-        let limit = Deadline.holder(after: QueueBudget.copyLimit)
+        let limit = Deadline.holder(after: QueueBudget.copyLimit + QueueBudget.round)
         router.on(.get, "/queues/{name}/settings", for: .read, within: limit) {
             request async throws(Problem) in
             try await ask(nil, for: request)
@@ -35,9 +37,19 @@ struct SettingsRoute: Sendable {
     {
         try request.query.allow()
         let queue = try request.queueName()
-        let (values, copies) = try await client.settings(of: queue, after: change)
+        let (values, copies, revision) = try await client.settings(of: queue, after: change)
+        var census = QueueCensus(of: queue, by: client)
+        var unreached: Set<String> = []
+        if let revision {
+            let stored = StoredSettings(values, revision: revision)
+            let notice = SettingsNotice(stored, at: MonotonicClock.now)
+            unreached = try await census.carryOut(notice).unreached
+        } else {
+            try await census.askAll(.probe(wasSilent: false))
+        }
         var body = QueueSettingsBody(values ?? QueueSettings())
         body.copies = change == nil ? nil : copies
+        body.notKnown = unreached.union(census.notKnown).sorted()
         return Response(json: body)
     }
 

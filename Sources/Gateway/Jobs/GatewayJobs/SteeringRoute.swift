@@ -5,64 +5,46 @@ import GatewayRequests
 import HTTP1
 import HTTPServer
 import JobQueue
+import Reactor
 
-/// `POST /queues/{name}/cancel`, `/run` and `/purge`.
-///
-/// All members with a disk are asked, so a deleted job is gone from each copy that can be reached.
+/// `POST /queues/{name}/cancel`, `/run`, `/free` and `/purge`.
 struct SteeringRoute: Sendable {
     let client: QueueClient
     let admission: AccessControl
-    private var census: QueueCensus { QueueCensus(client: client) }
 
     func add(to router: inout Router) {
-        let limit = Deadline.holder(after: QueueClient.purgeTime)
+        let limit = Deadline.holder(after: QueuePurge.workTime)
         router.on(.post, "/queues/{name}/cancel", for: .operate, within: limit) {
-            request async throws(Problem) in try await steer(request, cancels: true)
+            request async throws(Problem) in try await steer(request) { .cancel($0) }
         }
         router.on(.post, "/queues/{name}/run", for: .operate, within: limit) {
-            request async throws(Problem) in try await steer(request, cancels: false)
+            request async throws(Problem) in try await steer(request) { .run($0) }
+        }
+        router.on(.post, "/queues/{name}/free", for: .operate, within: limit) {
+            request async throws(Problem) in
+            try client.requireUpgrade(to: .third)
+            return try await steer(request) { .free($0) }
         }
         router.on(.post, "/queues/{name}/purge", for: .operate, within: limit, respond: purge)
     }
 
-    private func steer(_ request: Request, cancels: Bool) async throws(Problem) -> Response {
+    private func steer(
+        _ request: Request,
+        by action: @escaping @Sendable ([Job.ID]) -> QueueRequest.Action
+    ) async throws(Problem) -> Response {
         try request.query.allow()
         let queue = try request.queueName()
         let ids: [Job.ID] = try Self.ids(in: request, of: queue)
-        let end = ContinuousClock.now + QueueBudget.search
-        var changed: Set<Job.ID> = []
-        var open: [Job.ID] = ids
-        while true {
-            let view = try client.view()
-            let action: QueueRequest.Action = cancels ? .cancel(open) : .run(open)
-            let replies = await census.ask(view.present, QueueRequest(action, in: queue))
-            var unsure: Set<Job.ID> = []
-            for case .outcomes(let outcomes) in replies.values {
-                for (id, outcome) in zip(open, outcomes) {
-                    switch outcome {
-                    case .changed: changed.insert(id)
-                    case .outdated: break
-                    case .later: unsure.insert(id)
-                    case .ask(let primary): if replies[primary] == nil { unsure.insert(id) }
-                    }
-                }
-            }
-            open = open.filter { unsure.contains($0) && !changed.contains($0) }
-            guard !open.isEmpty else {
-                let unknown: [String] = ids.filter { !changed.contains($0) }.map(\.jobText)
-                let notKnown: [String] = view.notKnown(beside: replies)
-                return Response(
-                    json: SteeredJobsBody(
-                        queue: queue,
-                        done: changed.count,
-                        unknown: unknown,
-                        notKnown: notKnown
-                    )
-                )
-            }
-            guard .now < end else { throw .holderUnavailable(view.notKnown(beside: replies)) }
-            try? await Task.sleep(for: .milliseconds(200))
-        }
+        var census = QueueCensus(of: queue, by: client)
+        let unknown: [Job.ID] = try await census.steer(ids, by: action)
+        return Response(
+            json: SteeredJobsBody(
+                queue: queue,
+                done: Set(ids).subtracting(unknown).count,
+                unknown: unknown.map(\.jobText),
+                notKnown: census.notKnown
+            )
+        )
     }
 
     private func purge(_ request: Request) async throws(Problem) -> Response {
@@ -70,8 +52,20 @@ struct SteeringRoute: Sendable {
         if let refusal = admission.refusal(of: .operate, to: request) { throw refusal }
         try request.query.allow()
         let queue = try request.queueName()
-        let states: Set<JobView.State> = try Self.states(in: request)
-        return Response(json: try await client.purge(queue, of: states))
+        var states: Set<JobView.State> = QueueClient.purgedStates
+        var cutoff: Int64 = WallClock.microseconds / 1_000
+        if !request.body.isEmpty {
+            try request.requireJSON()
+            var reader = try JSONBodyReader(request.body)
+            while let name = try reader.nextName() {
+                switch name {
+                case "states": states = try Self.states(in: &reader)
+                case "cutoff": cutoff = try Self.cutoff(try reader.string(name))
+                default: throw .unknownField(name, known: ["states", "cutoff"])
+                }
+            }
+        }
+        return Response(json: try await client.purge(queue, of: states, by: cutoff))
     }
 
     private static func ids(in request: Request, of queue: String) throws(Problem) -> [Job.ID] {
@@ -88,26 +82,31 @@ struct SteeringRoute: Sendable {
         return ids
     }
 
-    private static func states(in request: Request) throws(Problem) -> Set<JobView.State> {
-        var states = QueueClient.purgedStates
-        guard !request.body.isEmpty else { return states }
-        try request.requireJSON()
-        var reader = try JSONBodyReader(request.body)
-        while let name = try reader.nextName() {
-            guard name == "states" else { throw .unknownField(name, known: ["states"]) }
-            let texts = try reader.strings(
-                name,
-                of: "an array of states",
-                ifEmpty: "leave it out to purge all."
-            )
-            states = Set(texts.compactMap(JobView.State.init))
-            guard states.count == Set(texts).count, states.isSubset(of: QueueClient.purgedStates)
-            else {
-                let reason: String =
-                    "states may have waiting, delayed and running; /discard deletes dead letters."
-                throw .invalidRequest(field: name, reason: reason)
-            }
+    private static func states(in reader: inout JSONBodyReader) throws(Problem)
+        -> Set<JobView.State>
+    {
+        let texts: [String] = try reader.strings(
+            "states",
+            of: "an array of states",
+            ifEmpty: "leave it out to purge all."
+        )
+        let states = Set(texts.compactMap(JobView.State.init))
+        guard states.count == Set(texts).count, states.isSubset(of: QueueClient.purgedStates) else {
+            let reason: String =
+                "states may have waiting, delayed and running; /discard deletes dead letters."
+            throw .invalidRequest(field: "states", reason: reason)
         }
         return states
+    }
+
+    private static func cutoff(_ text: String) throws(Problem) -> Int64 {
+        let now: Int64 = WallClock.microseconds / 1_000
+        guard let time = Timestamp.unixMilliseconds(rfc3339: text), (0...now).contains(time) else {
+            let reason: String =
+                "cutoff must be a time of RFC 3339 that is not in the future, so nothing was "
+                + "deleted; at this node it is \(Timestamp.rfc3339(unixMilliseconds: now))."
+            throw .invalidRequest(field: "cutoff", reason: reason)
+        }
+        return time
     }
 }

@@ -7,6 +7,7 @@ import HTTP1
 import HTTPServer
 import JSONText
 import JobQueue
+import Reactor
 import SQS
 
 /// Creates, finds, lists, purges and deletes queues, and reads and sets their attributes.
@@ -16,7 +17,7 @@ import SQS
 struct QueueActions: Sendable {
     private static let account: String = "000000000000"
     private static let time: Duration = Deadline.holder(after: QueueBudget.copyLimit).time
-    /// Each takes `QueueClient.purgeTime`, and SDKs wait for a minute.
+    /// Each takes `QueuePurge.workTime`, and SDKs wait for a minute.
     private static let purgeRounds: Int = 3
 
     let client: QueueClient
@@ -132,10 +133,11 @@ struct QueueActions: Sendable {
 
     /// Dead letters stay, as they would in a queue of their own.
     func purge(deletes: Bool) -> Handling {
-        .sqs(within: Self.time + QueueClient.purgeTime * Self.purgeRounds) {
+        .sqs(within: Self.time + QueuePurge.workTime * Self.purgeRounds) {
+            let cutoff: Int64 = WallClock.microseconds / 1_000
             var deleted: Int = 0
             for _ in 1...Self.purgeRounds {
-                let result: PurgedJobsBody = try await client.purge(queue)
+                let result: PurgedJobsBody = try await client.purge(queue, by: cutoff)
                 deleted += result.deleted
                 if result.more { continue }
                 // Also fails if no holder answers, so that none can have purged.

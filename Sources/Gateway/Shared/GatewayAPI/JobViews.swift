@@ -24,6 +24,8 @@ package struct JobBody: APIBody {
     package var id: String
     /// `waiting`, `running`, `delayed`, `dead`, `damaged` or `done`.
     package var state: String
+    /// True if a job is `done` because an operator has cancelled, purged or discarded it.
+    package var cancelled: Bool?
     /// The attempts that have begun, and those that the job may have.
     package var attempt: Int
     package var attempts: Int
@@ -76,13 +78,13 @@ package struct JobPageBody: APIBody {
     }
 }
 
-/// The answer to `POST /queues/{name}/cancel` and `/run`.
+/// The answer to `POST /queues/{name}/cancel`, `/run` and `/free`.
 package struct SteeredJobsBody: APIBody {
     package var queue: String
     package var done: Int
-    /// The ids of no job; for `/run`, of no delayed job.
+    /// The ids of no job; for `/run`, of no delayed job; for `/free`, of no running one.
     package var unknown: [String]
-    /// Members that could not be asked, and may have the unknown jobs.
+    /// Members that could not be asked, and may have these jobs.
     package var notKnown: [String]
 
     package init(queue: String, done: Int, unknown: [String], notKnown: [String]) {
@@ -97,8 +99,10 @@ package struct SteeredJobsBody: APIBody {
 package struct PurgedJobsBody: APIBody {
     package var queue: String
     package var deleted: Int = 0
-    /// Whether the time was over first: repeat the request.
+    /// Whether the time was over first: repeat the request with this `cutoff`.
     package var more: Bool = false
+    /// Jobs that were added after this time stay; `nil` from a node of 0.6.0.
+    package var cutoff: String?
     /// Members that could not be asked; a job that only they have stays.
     package var notKnown: [String] = []
 
@@ -117,6 +121,8 @@ package struct QueueSettingsBody: APIBody {
     package var paused: Bool
     /// After a change, the disks that have it: 1 or 2.
     package var copies: Int?
+    /// Members that may have other settings; `nil` within a `QueueBody`, and from a node of 0.6.0.
+    package var notKnown: [String]?
 
     package init(paused: Bool) { self.paused = paused }
 }

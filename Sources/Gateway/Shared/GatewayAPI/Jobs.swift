@@ -137,6 +137,8 @@ package struct DeadJobsResultBody: APIBody {
     package var left: Int
     /// Set if the time was over before `all` were done: repeat the request with this `after`.
     package var after: String?
+    /// See `QueueBody.notKnown`; `nil` from a node of 0.6.0 or earlier.
+    package var notKnown: [String]?
 
     package init(queue: String, done: Int, unknown: [String], left: Int, after: String?) {
         self.queue = queue

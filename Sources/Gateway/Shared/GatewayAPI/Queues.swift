@@ -55,6 +55,7 @@ package struct QueueBody: APIBody {
 
     package init(name: String) { self.name = name }
 
+    package var exists: Bool { bytes > 0 || workers > 0 || settings != nil }
     package var isPaused: Bool { settings?.paused == true }
     /// How long the operator lets a due job wait, in seconds.
     package var maxWaitSeconds: Int? {

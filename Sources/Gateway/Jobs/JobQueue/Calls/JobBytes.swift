@@ -6,7 +6,7 @@ import Determinism
 package enum JobForm: Comparable, CaseIterable, Sendable {
     /// That of 0.5.0, without checksums, attributes, histories and settings.
     case first
-    /// That of 0.6.0, without the setting `maxWait`.
+    /// That of 0.6.0; docs/internals/job-queue.md#bytes says what the third adds.
     case second
     case third
 

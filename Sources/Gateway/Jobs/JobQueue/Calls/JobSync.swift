@@ -16,6 +16,14 @@ package struct JobSyncCall: Equatable, Sendable {
         var key: Job.ID?
     }
 
+    /// Settings that have just changed; they come with the jobs, so that none outruns a pause.
+    struct Notice: Equatable, Sendable {
+        let queue: String
+        let settings: StoredSettings?
+        /// How much longer it counts.
+        let time: Duration
+    }
+
     /// The caller's run.
     package let run: UInt64
     /// The callee's run, as the caller's gossip has it; unless it is right, the jobs are offered
@@ -28,6 +36,7 @@ package struct JobSyncCall: Equatable, Sendable {
     package var primaries: [String: UInt64] = [:]
     package var peerState = PeerState()
     package var questions: [Question] = []
+    var notices: [Notice] = []
     package var form: JobForm = .third
 }
 
@@ -99,6 +108,12 @@ extension JobSyncCall {
             writer.add(question.queue)
             writer.add(optional: question.key) { $0.add($1) }
         }
+        guard form >= .third else { return writer.bytes }
+        writer.add(list: notices) { writer, notice in
+            writer.add(notice.queue)
+            writer.add(notice.settings)
+            writer.add(notice.time)
+        }
         return writer.bytes
     }
 
@@ -117,6 +132,14 @@ extension JobSyncCall {
             call.peerState = reader.peerState()
             call.questions = reader.list(atMost: entryLimit) { reader in
                 Question(queue: reader.text(), key: reader.optional { $0.id() })
+            }
+            guard reader.form >= .third else { return call }
+            call.notices = reader.list(atMost: entryLimit) { reader in
+                Notice(
+                    queue: reader.text(),
+                    settings: reader.storedSettings(),
+                    time: reader.duration()
+                )
             }
             return call
         }

@@ -26,6 +26,11 @@ package enum QueueReply: Equatable, Sendable {
         package let content: JobContent?
         /// Its times count from `Instant.origin` as now.
         package var history = JobHistory()
+        /// `nil` from a member of 0.6.0 or earlier.
+        var primary: String?
+
+        /// What the letter adds to a reply.
+        var size: Int { (content?.size ?? 0) + history.errorBytes }
     }
 
     /// The member is starting or stopping, and has done nothing.
@@ -138,10 +143,26 @@ extension JobWriter {
         guard form >= .second else { return add(payload: letter.content?.payload ?? []) }
         add(optional: letter.content) { $0.add($1) }
         add(letter.history)
+        if form >= .third { add(optional: letter.primary) { $0.add($1) } }
     }
 
     fileprivate mutating func add(_ count: QueueCount) {
         add(count.queue)
+        add(jobsIn: count)
+        add(count.workers)
+        add(optional: count.oldest) { $0.add($1) }
+        guard form >= .second else { return }
+        add(count.damaged)
+        add(optional: count.error) { $0.add($1) }
+        add(count.settings)
+        guard form >= .third else { return }
+        add(list: count.standIns.sorted { $0.key < $1.key }) { writer, part in
+            writer.add(part.key)
+            writer.add(jobsIn: part.value)
+        }
+    }
+
+    private mutating func add(jobsIn count: QueueCount) {
         add(count.waiting)
         add(count.running)
         add(count.delayed)
@@ -149,12 +170,6 @@ extension JobWriter {
         add(count.failing)
         add(count.onOneDisk)
         add(count.bytes)
-        add(count.workers)
-        add(optional: count.oldest) { $0.add($1) }
-        guard form >= .second else { return }
-        add(count.damaged)
-        add(optional: count.error) { $0.add($1) }
-        add(count.settings)
     }
 }
 
@@ -210,27 +225,35 @@ extension JobReader {
             isExpired: flag(),
             age: duration(),
             content: form == .first ? content() : optional { $0.content() },
-            history: form == .first ? JobHistory() : history()
+            history: form == .first ? JobHistory() : history(),
+            primary: form >= .third ? optional { $0.text() } : nil
         )
     }
 
     private mutating func queueCount() -> QueueCount {
-        var counted = QueueCount(
-            queue: text(),
+        var counted: QueueCount = jobs(of: text())
+        counted.workers = count()
+        counted.oldest = optional { $0.duration() }
+        guard form >= .second else { return counted }
+        counted.damaged = count()
+        counted.error = optional { $0.text(atMost: FailureReport.errorLimit) }
+        counted.settings = storedSettings()
+        guard form >= .third else { return counted }
+        let parts: [(String, QueueCount)] = list(atMost: 1_024) { ($0.text(), $0.jobs(of: "")) }
+        counted.standIns = Dictionary(parts) { first, _ in first }
+        return counted
+    }
+
+    private mutating func jobs(of queue: String) -> QueueCount {
+        QueueCount(
+            queue: queue,
             waiting: count(),
             running: count(),
             delayed: count(),
             dead: count(),
             failing: count(),
             onOneDisk: count(),
-            bytes: count(),
-            workers: count(),
-            oldest: optional { $0.duration() }
+            bytes: count()
         )
-        guard form >= .second else { return counted }
-        counted.damaged = count()
-        counted.error = optional { $0.text(atMost: FailureReport.errorLimit) }
-        counted.settings = storedSettings()
-        return counted
     }
 }

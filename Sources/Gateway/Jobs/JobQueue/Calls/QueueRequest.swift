@@ -48,11 +48,15 @@ package struct QueueRequest: Equatable, Sendable {
         case cancel([Job.ID])
         /// Makes delayed jobs due.
         case run([Job.ID])
+        /// Ends the leases of running jobs.
+        case free([Job.ID])
         /// Asks for the moment so long ago, for a purge.
         case cutoff(age: Duration)
         case purge(JobPurge)
         /// Reads the queue's settings, or changes them.
         case settings(SettingsChange?)
+        /// Announces settings that a holder has stored; the earlier forms count instead.
+        case learn(StoredSettings)
     }
 
     package let queue: String
@@ -74,7 +78,9 @@ package struct QueueRequest: Equatable, Sendable {
         case .release(_, _, let report): report.isFinal ? .second : .first
         case .settings(let change): change?.values?.maxWait == nil ? .second : .third
         case .list, .show, .cancel, .run, .cutoff, .purge: .second
-        case .lease, .acknowledge, .extend, .giveBack, .listDead, .endDead, .count, .probe: .first
+        case .free: .third
+        case .lease, .acknowledge, .extend, .giveBack, .listDead, .endDead, .count, .probe, .learn:
+            .first
         }
     }
 
@@ -103,9 +109,10 @@ package struct QueueRequest: Equatable, Sendable {
             tokens.count * JobTally.bytesOfJob
         case .release(let tokens, _, let report):
             tokens.count * (JobTally.bytesOfJob + report.error.utf8.count)
-        case .endDead(let ids, _), .cancel(let ids), .run(let ids): ids.count * JobTally.bytesOfJob
+        case .endDead(let ids, _), .cancel(let ids), .run(let ids), .free(let ids):
+            ids.count * JobTally.bytesOfJob
         case .purge: Self.jobLimit * JobTally.bytesOfJob
-        case .lease, .listDead, .count, .probe, .list, .show, .cutoff, .settings:
+        case .lease, .listDead, .count, .probe, .list, .show, .cutoff, .settings, .learn:
             JobTally.bytesOfJob
         }
     }
@@ -165,6 +172,12 @@ extension JobWriter {
         case .probe(let wasSilent):
             add(9)
             add(wasSilent)
+        default: add(control: action)
+        }
+    }
+
+    private mutating func add(control action: QueueRequest.Action) {
+        switch action {
         case .list(let state, let after, let limit):
             add(10)
             add(state)
@@ -182,6 +195,12 @@ extension JobWriter {
         case .cutoff(let age):
             add(16)
             add(age)
+        case .free(let ids): add(17, ids)
+        case .learn where form < .third: add(7)
+        case .learn(let settings):
+            add(18)
+            add(settings)
+        default: break
         }
     }
 
@@ -225,7 +244,7 @@ extension JobWriter {
 extension JobReader {
     fileprivate mutating func action() -> QueueRequest.Action? {
         let limit = QueueRequest.jobLimit
-        return switch count(atMost: form == .first ? 8 : 16) {
+        return switch count(atMost: form == .first ? 8 : form == .second ? 16 : 18) {
         case 0:
             .add(
                 list(atMost: QueueRequest.addLimit) { $0.newJob() },
@@ -248,7 +267,9 @@ extension JobReader {
         case 13: .run(ids())
         case 14: .purge(purge())
         case 15: .settings(optional { $0.change() })
-        default: .cutoff(age: duration())
+        case 16: .cutoff(age: duration())
+        case 17: .free(ids())
+        default: storedSettings().map(QueueRequest.Action.learn)
         }
     }
 

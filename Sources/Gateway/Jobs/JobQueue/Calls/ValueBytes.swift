@@ -67,7 +67,13 @@ extension JobWriter {
             writer.add(optional: failure.worker) { $0.add($1) }
             writer.add(failure.error)
         }
-        add(history.isGivenUp)
+        guard form != .second else { return add(history.isGivenUp) }
+        // The third bit says that the place follows.
+        add(
+            (history.isGivenUp ? 1 : 0) + (history.isCancelled ? 2 : 0)
+                + (history.place == nil ? 0 : 4)
+        )
+        if let place = history.place { add(place) }
     }
 
     mutating func add(_ job: Job) {
@@ -163,7 +169,7 @@ extension JobReader {
     }
 
     mutating func history() -> JobHistory {
-        JobHistory(
+        var history = JobHistory(
             added: optional { $0.time() },
             since: optional { $0.time() },
             worker: optional { $0.text() },
@@ -174,9 +180,13 @@ extension JobReader {
                     worker: reader.optional { $0.text() },
                     error: reader.text(atMost: FailureReport.errorLimit)
                 )
-            },
-            isGivenUp: flag()
+            }
         )
+        let bits: Int = count(atMost: form == .second ? 1 : 7)
+        history.isGivenUp = bits & 1 != 0
+        history.isCancelled = bits & 2 != 0
+        history.place = bits & 4 != 0 ? time() : nil
+        return history
     }
 
     mutating func job() -> Job {

@@ -17,6 +17,8 @@ package enum QueueBudget {
     package static let copyLimit: Duration = search * 2
     /// How long a holder may take for a request, beside the time for which the request waits.
     package static let request: Duration = step * 3
+    /// How long the members may take for a round of an operator's request.
+    package static let round: Duration = step * 1.2
     /// When a call between holders is given up; until then, a slow link still makes copies.
     package static let call: Duration = search
 }

@@ -21,6 +21,8 @@ struct Inquiries: Sendable {
     private static let memory: Duration = .seconds(10)
     /// The same at a member that only leases its last jobs, and is sent no pause.
     private static let drainingMemory: Duration = .milliseconds(500)
+    /// How long a change counts that was announced; no deletion of settings is forgotten sooner.
+    static let announcedMemory: Duration = .seconds(60)
     /// Queues for which something is remembered.
     private static let limit: Int = 20_000
 
@@ -29,6 +31,7 @@ struct Inquiries: Sendable {
     private var sources: [String: [String]] = [:]
     private var open: [Question: Inquiry] = [:]
     private var told: [String: (settings: StoredSettings?, until: Instant)] = [:]
+    private var announced: [String: (settings: StoredSettings?, until: Instant)] = [:]
 
     var awaited: Set<String> { open.values.reduce(into: []) { $0.formUnion($1.awaited) } }
 
@@ -39,8 +42,41 @@ struct Inquiries: Sendable {
         told = [:]
     }
 
-    /// Returns what the other members know; `nil` until they have answered, or fallen silent.
-    mutating func knowledge(of question: Question, _ replica: Replica, at now: Instant)
+    /// Takes a change that another member has announced, so that a pause counts here at once.
+    mutating func learn(
+        _ settings: StoredSettings?,
+        of queue: String,
+        for time: Duration = announcedMemory,
+        at now: Instant
+    ) {
+        guard settings?.revision ?? 0 > announced[queue]?.settings?.revision ?? 0 else { return }
+        announced = announced.filter { $1.until > now }
+        guard announced.count < Self.limit else { return }
+        announced[queue] = (settings, now + min(time, Self.announcedMemory))
+    }
+
+    func notices(for jobs: [Job], at now: Instant) -> [JobSyncCall.Notice] {
+        guard announced.values.contains(where: { $0.until > now }) else { return [] }
+        return Set(jobs.lazy.map(\.queue)).sorted().compactMap { queue in
+            guard let (settings, until) = announced[queue], until > now else { return nil }
+            return JobSyncCall.Notice(queue: queue, settings: settings, time: until - now)
+        }
+    }
+
+    /// Returns what all members know; `nil` until the others have answered, or fallen silent.
+    mutating func knowledge(
+        of question: Question,
+        beside stored: StoredSettings?,
+        _ replica: Replica,
+        at now: Instant
+    ) -> Knowledge? {
+        guard var known = others(about: question, replica, at: now) else { return nil }
+        let heard = announced[question.queue].flatMap { $0.until > now ? $0.settings : nil }
+        known.settings = StoredSettings.later(StoredSettings.later(stored, heard), known.settings)
+        return known
+    }
+
+    private mutating func others(about question: Question, _ replica: Replica, at now: Instant)
         -> Knowledge?
     {
         let members: QueueMembers = replica.members

@@ -45,7 +45,7 @@ package struct JobExchange: Sendable {
     var pageSize: Int = JobSyncCall.entryLimit
     private var sweep: JobSweep
     private var scrub: JobScrub
-    private var inquiries = Inquiries()
+    var inquiries = Inquiries()
     /// The members that have all that the latest sweep had for them.
     private var settled: Set<String> = []
     /// The members whose reply a worker waits for.
@@ -114,10 +114,7 @@ package struct JobExchange: Sendable {
     mutating func knowledge(of question: JobSyncCall.Question, _ tally: JobTally, at now: Instant)
         -> JobSyncReply.Knowledge?
     {
-        var known = inquiries.knowledge(of: question, replica, at: now)
-        let settings = StoredSettings.later(tally.settings[question.queue], known?.settings)
-        known?.settings = settings
-        return known
+        inquiries.knowledge(of: question, beside: tally.settings[question.queue], replica, at: now)
     }
 
     mutating func callSoon(_ members: [String]) { wanted.formUnion(members) }
@@ -226,6 +223,7 @@ package struct JobExchange: Sendable {
         call.primaries = members.newestRuns(of: Set(sent.jobs.lazy.map(\.primary)).union([member]))
         call.peerState = peerState(towards: member, table.tally, at: now)
         call.questions = inquiries.questions(for: member)
+        call.notices = inquiries.notices(for: sent.jobs, at: now)
         sent.questions = call.questions
         if sweep.isOver, sent.jobs.count == table.tally.unsent[member] {
             sent.completedSweep = sweep.start
@@ -353,6 +351,9 @@ package struct JobExchange: Sendable {
         if wasAway, !members.isAway(member) { beginSweep(at: now) }
         var reply = JobSyncReply(run: replica.run, isFull: isFull, form: call.form)
         reply.primaries = members.newestRuns(of: [member])
+        for notice in call.notices {
+            inquiries.learn(notice.settings, of: notice.queue, for: notice.time, at: now)
+        }
         for var entry in call.entries {
             if isFull { entry.content = nil }
             let answer = try replica.store(entry, of: call, from: member, &table, at: now)

@@ -103,7 +103,7 @@ package struct QueueMembers: Sendable {
     /// Whether both members that would hold the queue are expected back, and do not answer.
     ///
     /// The queue may then have settings that no other member knows.
-    func areHoldersMissing(of queue: String) -> Bool {
+    package func areHoldersMissing(of queue: String) -> Bool {
         let expected: [String] = members.filter { !$1.isRetired && $1.holderState != .draining }
             .keys.sorted()
         let holders: [String] = Self.owners(2, of: queue, among: expected)

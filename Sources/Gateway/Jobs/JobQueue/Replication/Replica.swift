@@ -36,7 +36,9 @@ struct Replica: Sendable {
         }
         record.job = job
         record.job.history.complete(from: former)
-        if job.state == .done { record.job.finish(at: job.history.since ?? now) }
+        if job.state == .done {
+            record.job.finish(at: job.history.since ?? now, isCancelled: job.history.isCancelled)
+        }
         record.offerAgain()
         addReplicas(to: &record, heardIn: epoch)
         record.endedAt = mustKeep(job) ? nil : now

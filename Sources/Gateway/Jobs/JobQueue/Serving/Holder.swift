@@ -38,15 +38,12 @@ package struct Holder: Sendable {
         case outrun(UInt64)
     }
 
-    /// All queues of a member together may have this many times the limit of one.
-    private static let limitOfAll: Int = 4
-    private static let queueLimit: Int = 10_000
     /// How long a worker waits at a member that does not serve the queue in its own view.
     private static let strayWait: Duration = .seconds(1)
     /// Room for the largest call; with less, a member takes no copies.
     package static let callBytes: Int = 3 << 20
 
-    private let limitBytes: Int
+    private let limits: HolderLimits
     private var exchange: JobExchange
     private var workers = WaitingWorkers()
     private var senders = WaitingSenders()
@@ -63,11 +60,12 @@ package struct Holder: Sendable {
     /// - `limitBytes`: of one queue.
     package init(_ exchange: JobExchange, limitBytes: Int) {
         self.exchange = exchange
-        self.limitBytes = limitBytes
+        limits = HolderLimits(bytesOfQueue: limitBytes)
     }
 
-    /// Copies get more room than own queues, because other members may have higher limits.
-    package static func storedBytes(forLimit bytes: Int) -> Int { 2 * limitOfAll * bytes }
+    package static func storedBytes(forLimit bytes: Int) -> Int {
+        HolderLimits(bytesOfQueue: bytes).storedBytes
+    }
 
     /// A simulation lowers it, so that hundreds of jobs move as long as hundreds of thousands.
     package var pageSize: Int {
@@ -112,8 +110,7 @@ package struct Holder: Sendable {
             outputs.append(.reply(reply, to: ticket))
         case .cancel(let ticket): workers.cancel(ticket)
         case .call(let call, let member, let ticket):
-            let isFull =
-                diskRoom < Self.callBytes || bytesBefore >= Self.storedBytes(forLimit: limitBytes)
+            let isFull = diskRoom < Self.callBytes || bytesBefore >= limits.storedBytes
             let reply = try exchange.answer(call, from: member, isFull: isFull, in: &table, at: now)
             outputs.append(.answer(reply, to: ticket))
         case .reply(let reply, let member):
@@ -196,6 +193,10 @@ package struct Holder: Sendable {
                 worker: worker
             )
             return workers.add(wait, to: queue) ? nil : .leased([])
+        case .learn(let settings):
+            exchange.inquiries.learn(settings, of: queue, at: now)
+            workers.wake([queue], at: now)
+            return .outcomes(members.servers(of: queue).map { .ask($0) })
         case .purge(let purge):
             return try exchange.requests.purge(purge, in: queue, &table, at: now)
         case _ where request.isReading: return try read(request, in: &table, at: now)
@@ -237,16 +238,12 @@ package struct Holder: Sendable {
             for token in tokens {
                 outcomes.append(try requests.giveBack(token, in: &table, at: now))
             }
-        case .endDead(let ids, let isDiscarded):
+        case .endDead(let ids, _), .cancel(let ids), .run(let ids), .free(let ids):
             for id in ids {
-                outcomes.append(
-                    try requests.endDeadLetter(id, isDiscarded: isDiscarded, in: &table, at: now)
-                )
+                outcomes.append(try requests.steer(id, by: request.action, in: &table, at: now))
             }
-        case .cancel(let ids):
-            for id in ids { outcomes.append(try requests.cancel(id, in: &table, at: now)) }
-        case .run(let ids):
-            for id in ids { outcomes.append(try requests.run(id, in: &table, at: now)) }
+            // A primary that is frozen shows only in a call.
+            for case .ask(let primary) in outcomes { exchange.callSoon([primary]) }
         default: break
         }
         return outcomes
@@ -270,8 +267,8 @@ package struct Holder: Sendable {
         if let last = known.settings?.revision, last >= next.revision {
             return .superseded(by: last)
         }
-        if known.settings == nil, table.tally.settings.count >= Self.queueLimit {
-            return .refused(.tooManyQueues, limit: Self.queueLimit)
+        if known.settings == nil, table.tally.settings.count >= HolderLimits.queues {
+            return .refused(.tooManyQueues, limit: HolderLimits.queues)
         }
         try exchange.requests.store(next, of: queue, in: &table, at: now)
         let ids: [Job.ID] = [JobIDs.settings(of: queue)]
@@ -311,7 +308,7 @@ package struct Holder: Sendable {
                 return .refused(.tooFewHolders, limit: 0)
             }
             let bytes = QueueRequest(.add(new, minCopies: 1), in: queue).size
-            if let refusal = refusal(of: bytes, in: queue, table.tally, diskRoom: diskRoom) {
+            if let refusal = limits.refusal(of: bytes, in: queue, table.tally, diskRoom: diskRoom) {
                 return refusal
             }
         }
@@ -324,20 +321,6 @@ package struct Holder: Sendable {
         if uncopied.count > new.count { needsSubstitutes = true }
         senders.add(asked.ticket, of: subject, in: queue, awaiting: uncopied, at: now)
         return nil
-    }
-
-    private func refusal(of bytes: Int, in queue: String, _ tally: JobTally, diskRoom: Int)
-        -> QueueReply?
-    {
-        let limitOfAll = Self.limitOfAll * limitBytes
-        if tally.bytes(of: queue) + bytes > limitBytes {
-            return .refused(.queueFull, limit: limitBytes)
-        }
-        if tally.bytes + bytes > limitOfAll { return .refused(.holderFull, limit: limitOfAll) }
-        if tally.queues[queue] == nil, tally.queues.count >= Self.queueLimit {
-            return .refused(.tooManyQueues, limit: Self.queueLimit)
-        }
-        return bytes > diskRoom ? .refused(.diskFull, limit: 0) : nil
     }
 
     // MARK: Reading
@@ -362,7 +345,7 @@ package struct Holder: Sendable {
                 count.standstill = workers.progress.standstill(of: count, at: now)
                 if count != QueueCount(queue: queue) { counts.append(count) }
             }
-            return .counts(counts, limitBytes: limitBytes)
+            return .counts(counts, limitBytes: limits.bytesOfQueue)
         case .listDead(let after, let limit, let hasPayloads):
             return try requests.deadLetters(
                 in: request.queue,

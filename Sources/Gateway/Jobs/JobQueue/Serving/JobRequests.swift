@@ -116,7 +116,7 @@ package struct JobRequests: Sendable {
         }
         var leased: [Leased] = []
         var bytes = 0
-        for former in due.sorted(by: { $0.job.due < $1.job.due })
+        for former in due.sorted(by: { $0.job.position < $1.job.position })
         where leased.count < limit && bytes < Self.leaseBytes {
             var record = former
             if !replica.mayHandOut(record, at: now) || !replica.claim(&record, at: now) {
@@ -265,7 +265,7 @@ package struct JobRequests: Sendable {
         // Only the primary knows that the letter was not retried meanwhile.
         let outcome = try change(id, in: &table, at: now) { job in
             guard job.state == .dead else { return false }
-            if isDiscarded { job.finish(at: now) } else { job.revive(at: now) }
+            if isDiscarded { job.finish(at: now, isCancelled: true) } else { job.revive(at: now) }
             return true
         }
         return outcome ?? .outdated

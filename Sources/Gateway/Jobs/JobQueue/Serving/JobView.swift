@@ -27,7 +27,7 @@ package struct JobPurge: Equatable, Sendable {
     /// A moment on the clock of one run of one member.
     package struct Cutoff: Equatable, Sendable {
         let run: UInt64
-        let time: Instant
+        var time: Instant
     }
 
     package let states: Set<JobView.State>
@@ -149,7 +149,6 @@ extension JobRequests {
             let job: Job = record.job.moved(from: now, to: .origin)
             let content = hasPayloads ? try table.checkedContent(of: &record) : JobContent([])
             let history: JobHistory = hasPayloads ? job.history : JobHistory()
-            bytes += (content?.size ?? 0) + history.errorBytes
             letters.append(
                 QueueReply.DeadLetter(
                     id: job.id,
@@ -157,33 +156,45 @@ extension JobRequests {
                     isExpired: job.attempts < job.options.attempts && !job.history.isGivenUp,
                     age: max(.zero, Instant.origin - job.due),
                     content: content,
-                    history: history
+                    history: history,
+                    primary: job.primary
                 )
             )
+            bytes += letters[letters.count - 1].size
         }
         return .dead(letters)
     }
 
-    /// Finishes a job in any state; `outdated` if this member knows no such job.
-    func cancel<Table: JobTable>(_ id: Job.ID, in table: inout Table, at now: Instant)
-        throws(Table.Failure) -> Outcome
-    {
-        guard var record = try table.job(id), record.job.state != .done else { return .outdated }
-        replica.change(&record, at: now) { $0.finish(at: now) }
-        try table.save(record)
-        return .changed
-    }
-
-    /// Makes a delayed job due; `outdated` if this member knows no such job.
-    func run<Table: JobTable>(_ id: Job.ID, in table: inout Table, at now: Instant)
-        throws(Table.Failure) -> Outcome
-    {
+    /// Does what an operator asks for one job; `outdated` if this member knows no such job.
+    func steer<Table: JobTable>(
+        _ id: Job.ID,
+        by action: QueueRequest.Action,
+        in table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> Outcome {
+        if case .cancel = action { return try cancel(id, in: &table, at: now) }
+        if case .endDead(_, let isDiscarded) = action {
+            return try endDeadLetter(id, isDiscarded: isDiscarded, in: &table, at: now)
+        }
         let outcome: Outcome? = try change(id, in: &table, at: now) { job in
-            guard job.shownState(at: now) == .delayed else { return false }
-            job.change(to: .waiting, due: now)
+            switch (action, job.shownState(at: now)) {
+            case (.run, .delayed): job.change(to: .waiting, due: now)
+            case (.free, .running): job.fail(at: now, delay: .zero, .freed)
+            default: return false
+            }
             return true
         }
         return outcome ?? .outdated
+    }
+
+    /// Any replica may finish a job, so that none runs it for want of its primary.
+    private func cancel<Table: JobTable>(_ id: Job.ID, in table: inout Table, at now: Instant)
+        throws(Table.Failure) -> Outcome
+    {
+        guard var record = try table.job(id), record.job.state != .done else { return .outdated }
+        replica.change(&record, at: now) { $0.finish(at: now, isCancelled: true) }
+        try table.save(record)
+        return .changed
     }
 
     func cutoff(at time: Instant) -> JobPurge.Cutoff { .init(run: replica.run, time: time) }
@@ -197,7 +208,9 @@ extension JobRequests {
         guard purge.cutoff.run == replica.run else { return .later }
         let range = Self.range(of: purge.states, after: purge.after, at: now)
         let limit: Int = QueueRequest.jobLimit
-        let primaries: [String] = table.tally.primaries(in: queue)
+        let primaries: [String] =
+            purge.includesCopies
+            ? table.tally.primaries(in: queue) : served(table.tally, in: queue, at: now)
         let page = try table.scheduled(in: queue, of: primaries, range, limit: limit)
         var count = 0
         for record in page

@@ -23,6 +23,25 @@ package struct QueueCount: Equatable, Sendable {
     package var settings: StoredSettings?
     /// See `QueueProgress.standstill`; it does not travel to other members.
     package var standstill: Duration?
+    /// The parts of these numbers that the member has counted for primaries which seem gone.
+    var standIns: [String: QueueCount] = [:]
+
+    /// Leaves out the jobs of primaries that have counted for themselves, and so were only slow.
+    package func without(jobsOf hasCounted: (String) -> Bool) -> QueueCount {
+        var count: QueueCount = self
+        for (primary, part) in standIns where hasCounted(primary) { count.add(part, times: -1) }
+        return count
+    }
+
+    fileprivate mutating func add(_ part: QueueCount, times factor: Int = 1) {
+        waiting += factor * part.waiting
+        running += factor * part.running
+        delayed += factor * part.delayed
+        dead += factor * part.dead
+        failing += factor * part.failing
+        onOneDisk += factor * part.onOneDisk
+        bytes += factor * part.bytes
+    }
 }
 
 /// What is on one member's disk, for a drain or a stop.
@@ -67,15 +86,19 @@ extension JobRequests {
             guard !groups.isEmpty else { continue }
             let scheduled = groups.reduce(0) { $0 + $1.scheduled }
             let (delayed, leased) = try table.notDue(in: queue, of: primary, at: now)
-            count.delayed += delayed
-            count.running += leased
-            count.waiting += max(0, scheduled - delayed - leased)
+            var part = QueueCount(queue: "")
+            // The table does not tell the states of single groups.
+            part.running = min(leased, scheduled)
+            part.delayed = min(delayed, scheduled - part.running)
+            part.waiting = scheduled - part.running - part.delayed
             for group in groups {
-                count.dead += group.dead
-                count.failing += group.failing
-                count.bytes += group.bytes
-                count.onOneDisk += isOnlyHere(group) ? group.jobs : 0
+                part.dead += group.dead
+                part.failing += group.failing
+                part.bytes += group.bytes
+                part.onOneDisk += isOnlyHere(group) ? group.jobs : 0
             }
+            count.add(part)
+            if primary != replica.name { count.standIns[primary] = part }
             if let first = try table.due(in: queue, of: primary, by: now, limit: 1).first {
                 count.oldest = max(count.oldest ?? .zero, now - first.job.due)
             }

@@ -17,7 +17,7 @@ package struct Job: Equatable, Sendable {
         case leased
         /// Has been out of attempts or time since `due`; can go to `waiting`, `done`.
         case dead
-        /// Was acknowledged or discarded.
+        /// Was acknowledged, cancelled or discarded.
         case done
     }
 
@@ -86,9 +86,9 @@ package struct Job: Equatable, Sendable {
         return job
     }
 
-    mutating func finish(at now: Instant) {
+    mutating func finish(at now: Instant, isCancelled: Bool = false) {
         state = .done
-        history = JobHistory(added: history.added, since: now)
+        history = JobHistory(added: history.added, since: now, isCancelled: isCancelled)
     }
 
     // MARK: Changes by the primary
@@ -96,6 +96,7 @@ package struct Job: Equatable, Sendable {
     mutating func lease(for duration: Duration, to worker: String, at now: Instant) {
         history.since = now
         history.worker = worker
+        history.place = due
         attempts += 1
         leases += 1
         change(to: .leased, due: now + duration)
@@ -113,7 +114,7 @@ package struct Job: Equatable, Sendable {
     /// Ends a lease as if it had not been given.
     mutating func giveBack(at now: Instant) {
         attempts = max(0, attempts - 1)
-        change(to: .waiting, due: now)
+        change(to: .waiting, due: history.place.take() ?? now)
     }
 
     /// Gives a dead letter all its attempts and its time again.

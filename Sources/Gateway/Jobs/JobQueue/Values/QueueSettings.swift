@@ -63,7 +63,7 @@ package final class StoredSettings: Equatable, Sendable {
     /// `nil` if the settings were deleted.
     package let values: QueueSettings?
 
-    init(_ values: QueueSettings?, revision: UInt64) {
+    package init(_ values: QueueSettings?, revision: UInt64) {
         self.values = values
         self.revision = revision
     }
@@ -117,6 +117,6 @@ package struct SettingsChange: Equatable, Sendable {
             case .paused: next.isPaused = values.isPaused
             }
         }
-        return StoredSettings(next, revision: revision)
+        return StoredSettings(next == QueueSettings() ? nil : next, revision: revision)
     }
 }

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Determinism
+
+/// Tells all members of settings that a holder has stored, so that none hands out a paused job.
+///
+/// Each member names the holders that it knows, since one may have joined a moment ago.
+package struct SettingsNotice: QueueControl {
+    private static let pause: Duration = .milliseconds(200)
+
+    package let timeout: Duration = QueueBudget.round
+    private let settings: StoredSettings
+    private let end: Instant
+    private var asked: Set<String> = []
+    private var named: Set<String> = []
+
+    package init(_ settings: StoredSettings, at now: Instant) {
+        self.settings = settings
+        end = now + timeout
+    }
+
+    /// The holders that other members know, and this node does not.
+    package var unreached: Set<String> { named.subtracting(asked) }
+
+    package mutating func nextRound(among members: [String], at now: Instant) -> ControlRound? {
+        let new: [String] = members.filter { !asked.contains($0) }
+        guard !new.isEmpty || !unreached.isEmpty && now < end else { return nil }
+        asked.formUnion(new)
+        var round = ControlRound(.learn(settings), for: new)
+        if new.isEmpty { round.pause = Self.pause }
+        return round
+    }
+
+    package mutating func take(_ answers: HolderAnswers) {
+        for case .outcomes(let outcomes) in answers.replies.values {
+            for case .ask(let holder) in outcomes { named.insert(holder) }
+        }
+    }
+}
