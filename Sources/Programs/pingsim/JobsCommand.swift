@@ -24,3 +24,20 @@ struct JobsCommand: AsyncParsableCommand {
         }
     }
 }
+
+/// `pingsim controls`: runs `ControlScenario` for many seeds.
+struct ControlsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "controls",
+        abstract: "Cancel, purge and pause beside a sick holder, and check what was promised."
+    )
+
+    @OptionGroup
+    var range: SeedRange
+
+    func run() async throws {
+        try await range.run({ ControlScenario.run(seed: $0) }, violations: \.violations) { sum in
+            "\(sum(\.plain)) plain successes, \(sum(\.partial)) with a missing member"
+        }
+    }
+}

@@ -27,7 +27,7 @@ struct PingsimCommand: AsyncParsableCommand {
         subcommands: [
             RunCommand.self, ReplayCommand.self, SearchCommand.self, LifeguardCommand.self,
             ConvergeCommand.self, CrashesCommand.self, FalseDeathsCommand.self,
-            DoctorScoreCommand.self, CatalogueCommand.self, JobsCommand.self,
+            DoctorScoreCommand.self, CatalogueCommand.self, JobsCommand.self, ControlsCommand.self,
             OutboxScenarioCommand.self,
         ]
     )

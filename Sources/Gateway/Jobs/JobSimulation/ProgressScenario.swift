@@ -52,7 +52,7 @@ struct ProgressScenario {
     private mutating func run() -> QueueScenario.Result {
         cluster.lag = .milliseconds(1_500)
         cluster.slowLatency = .milliseconds(60)
-        let ranked: [Int] = ranking()
+        let ranked: [Int] = cluster.ranking(for: Self.queue)
         // 0: no change; 1: the best member joins; 2: a holder is drained; 3: one is wiped.
         let change: Int = below(4)
         for index in ranked.dropFirst(change == 1 ? 1 : 0).prefix(change == 2 ? 4 : 3) {
@@ -77,22 +77,6 @@ struct ProgressScenario {
         result.calls = cluster.calls
         result.jobs = lastNumber
         return result
-    }
-
-    private func ranking() -> [Int] {
-        var rest: [String] = cluster.nodes.map(\.name)
-        var ranked: [Int] = []
-        while !rest.isEmpty {
-            var members = QueueMembers()
-            members.update(
-                rest.reduce(into: [:]) { $0[$1] = QueueMember(.holding, run: 1) },
-                at: .origin
-            )
-            let first: String = members.holders(of: Self.queue)[0]
-            rest.removeAll { $0 == first }
-            ranked += cluster.index(of: first).map { [$0] } ?? []
-        }
-        return ranked
     }
 
     /// Adds the backlog, the jobs that become due, a finished key, and a paused queue.

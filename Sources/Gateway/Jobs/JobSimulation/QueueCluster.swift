@@ -62,6 +62,11 @@ struct QueueCluster {
 
     func index(of name: String) -> Int? { nodes.firstIndex { $0.name == name } }
 
+    /// All nodes, the best holder of the queue first.
+    func ranking(for queue: String) -> [Int] {
+        QueueMembers.owners(nodes.count, of: queue, among: nodes.map(\.name)).compactMap(index)
+    }
+
     // MARK: Processes and gossip
 
     mutating func start(_ index: Int) {

@@ -43,6 +43,8 @@ struct QueueErrands {
         var untried: [String] = []
         var attempt: Attempt?
         var hasAlternative: Bool = false
+        /// Set for a call of a control, which goes to one member, once.
+        var timeout: Duration?
     }
 
     /// What has ended since the reader has last emptied this.
@@ -65,6 +67,23 @@ struct QueueErrands {
         let end: Instant = cluster.now + QueueBudget.search
         cluster.errands.open[number] = Errand(request: request, entrance: entrance, end: end)
         push(.retry(errand: number), to: entrance, after: .zero, in: &cluster)
+        return number
+    }
+
+    /// The same for one call of a `QueueControl`.
+    static func begin(
+        _ request: QueueRequest,
+        at entrance: Int,
+        to member: String,
+        within timeout: Duration,
+        in cluster: inout QueueCluster
+    ) -> Int {
+        let number: Int = cluster.errands.nextNumber()
+        var errand = Errand(request: request, entrance: entrance, end: .distantFuture)
+        errand.untried = [member]
+        errand.timeout = timeout
+        cluster.errands.open[number] = errand
+        askNext(number, in: &cluster)
         return number
     }
 
@@ -195,7 +214,7 @@ struct QueueErrands {
         }
         cluster.errands.open[number] = errand
         send(.request(request, attempt), from: attempt.from, to: member, in: &cluster)
-        let timeout: Duration = request.wait + QueueBudget.request
+        let timeout: Duration = errand.timeout ?? request.wait + QueueBudget.request
         push(
             .response(.failed, attempt, sent: cluster.now),
             to: attempt.from,
@@ -222,6 +241,8 @@ struct QueueErrands {
             cluster.nodes[attempt.from].watch.endRequest(to: name, with: reply, at: now)
         }
         switch reply {
+        case _ where cluster.errands.open[attempt.errand]?.timeout != nil:
+            finish(attempt.errand, with: (reply, attempt.to, sent), in: &cluster)
         case .failed:
             cancel(attempt, in: &cluster)
             askNext(attempt.errand, in: &cluster)
