@@ -2,6 +2,7 @@
 
 import Foundation
 import GatewayAPI
+import JSONText
 import TestSupport
 import Testing
 
@@ -102,6 +103,95 @@ import Testing
         #expect(try node.run("queues resume q", exitingWith: 64).errors.contains("queues unpause"))
         try node.run("queues unpause q")
         #expect(try consume("--drain", at: node, "echo $PINGCTL_JOB_ATTEMPTS").output == "2\n")
+    }
+
+    @Test func `a purge keeps its first cutoff, and names a member that any request has missed`()
+        throws
+    {
+        let cutoff = "2026-01-02T03:04:05.678Z"
+        let server = try CannedServer { _, request in
+            if request.hasPrefix("GET /queues/q/jobs?") {
+                return .json(#"{"queue":"q","jobs":[],"notKnown":[]}"#)
+            }
+            guard request.hasPrefix("POST") else {
+                var json = JSONWriter()
+                QueueBody(name: "q").write(to: &json)
+                return .json(String(decoding: json.bytes, as: UTF8.self))
+            }
+            let rest =
+                request.contains(cutoff)
+                ? #""more":false,"notKnown":[]"# : #""more":true,"notKnown":["two"]"#
+            return .json(#"{"queue":"q","deleted":2,"cutoff":"\#(cutoff)",\#(rest)}"#)
+        }
+        let outcome = try TestProgram("pingctl").run(["queues", "purge", "q", "--url", server.url])
+        #expect(outcome.status == 2 && outcome.output == "deleted 4 jobs\n")
+        #expect(outcome.errors.contains("there may be more jobs: two is away"))
+    }
+
+    @Test func `a purge spares the jobs after its cutoff, and refuses one that is no past time`()
+        throws
+    {
+        let node = try NodeProcess.holder("one")
+        func purge(_ cutoff: String) throws -> TestResponse {
+            try node.ask("POST /queues/q/purge", body: #"{"cutoff":\#(cutoff)}"#)
+        }
+        try node.add(2)
+        let first = try node.ask("POST /queues/q/purge", body: #"{"states":["delayed"]}"#)
+        let cutoff = try #require(try first.decoded(PurgedJobsBody.self).cutoff)
+        let start = ContinuousClock.now
+        try eventually("the cutoff's tolerance to pass") { .now - start > .milliseconds(100) }
+        try node.add(3)
+        for wrong in [#""2999-01-01T00:00:00Z""#, #""yesterday""#, #""""#, "17", "null"] {
+            #expect(try purge(wrong).status == 400, "\(wrong)")
+        }
+        #expect(try node.queue().waiting == 5)
+        #expect(try purge(#""2000-01-01T00:00:00Z""#).decoded(PurgedJobsBody.self).deleted == 0)
+        #expect(try purge("\"\(cutoff)\"").status == 200)
+        #expect((3...5).contains(try node.queue().waiting))
+    }
+
+    @Test func `every control exits with 2 while a member that may have jobs is away`() throws {
+        let one = try NodeProcess.holder("one")
+        let two = try NodeProcess("two", ["--data-dir", Temporary.path(), "--join", one.address])
+        try one.wait(forMembers: 2)
+        try one.add(3, with: "--delay 1h")
+        let all = try ids("jobs q", at: one)
+        try two.stop()
+        try one.wait(forMembers: 1)
+        for command in [
+            "list", "jobs q", "show q \(all[0])", "run q \(all[0])", "cancel q \(all[1])", "dead q",
+            "retry q \(all[2])", "discard q --all", "free q --worker w", "pause q", "settings q",
+            "unpause q", "purge q",
+        ] {
+            let errors = try one.run("queues \(command)", exitingWith: 2).errors
+            #expect(errors.contains(": two is away or does not answer"), "\(command): \(errors)")
+        }
+        let cancelled = try one.run("queues show q \(all[1])", exitingWith: 2).output
+        #expect(cancelled.contains("done (cancelled)"))
+    }
+
+    @Test func `the jobs of one worker are freed, and those of another stay`() throws {
+        let node = try NodeProcess.holder("one")
+        try node.add(3)
+        for query in ["worker=dead&limit=2", "worker=well"] {
+            #expect(try node.ask("POST /queues/q/lease?lease=1h&\(query)").status == 200)
+        }
+        #expect(try node.run("queues free q --worker dead").output == "freed 2 jobs\n")
+        #expect(try node.queue().waiting == 2 && node.queue().running == 1)
+        try node.run("queues free q --worker dead", exitingWith: 1)
+        try node.run("queues free q", exitingWith: 64)
+    }
+
+    @Test func `a name that is probably a slip is pointed out, and leaves no queue behind`() throws
+    {
+        let node = try NodeProcess.holder("one")
+        try node.add(1)
+        #expect(try node.run("queues pause p").errors.contains("no queue p has jobs"))
+        #expect(try !node.run("queues unpause p").errors.contains("no queue"))
+        #expect(try ids("list", at: node) == ["q"])
+        #expect(try node.run("consume q --drain").errors.contains("use --queue q"))
+        #expect(try node.run("consume q --drain").errors == "")
+        #expect(try node.run("consume other --drain").errors == "")
     }
 
     @Test func `a queue that has the name of a newer command is listed as before`() throws {

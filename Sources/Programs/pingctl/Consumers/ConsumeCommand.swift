@@ -152,10 +152,24 @@ struct ConsumeCommand: TableCommand {
             try CommandRun.check(name, path: session.environment["PATH"])
         }
         let client = try connection.client(environment: session.environment)
+        if let name, !dead { Self.warnOfQueue(called: name, client, session.console) }
         CommandRun.prepare(client.pool, session.console)
         guard let name else { return try takeJobs(client, session) }
         return try takeMessages(
             ConsumerLink(name: name, options: self, client: client, session: session)
+        )
+    }
+
+    /// A worker that lacks --queue would silently take the inbox's messages for its jobs.
+    private static func warnOfQueue(called name: String, _ client: NodeClient, _ console: Console) {
+        guard QueueName.isValid(name),
+            (try? client.ask(QueueNames.path(name), for: QueueBody.self))?.body.exists == true,
+            let known = try? client.ask("/consumers", for: ConsumersBody.self).body.consumers,
+            !known.contains(where: { $0.name == name })
+        else { return }
+        console.complain(
+            "this makes a consumer \(name), which takes the inbox's messages; for the jobs of the "
+                + "queue \(name), use --queue \(name), and pingctl consumers forget \(name)"
         )
     }
 

@@ -4,7 +4,7 @@ import ArgumentParser
 import GatewayAPI
 
 /// `pingctl queues dead`: GET /queues/{name}/dead.
-struct DeadJobsCommand: NodeCommand {
+struct DeadJobsCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "dead",
         abstract: "Shows dead letters: the jobs of a queue that were given up.",
@@ -43,7 +43,7 @@ struct DeadJobsCommand: NodeCommand {
         guard limit ?? 1 > 0 else { throw ValidationError("--limit must be at least 1") }
     }
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         var table = Table(
             header: ["ID", "REASON", "ATTEMPTS", "DIED", "BYTES", "PAYLOAD", "ERROR"],
             for: session.console,
@@ -53,18 +53,16 @@ struct DeadJobsCommand: NodeCommand {
         var place = after
         var left = limit ?? .max
         var isFirst = true
-        var notKnown: Set<String> = []
         while left > 0 {
             let query = QueryText([
                 "after": place, "limit": "\(min(left, QueuesCommand.pageLimit))",
             ])
             let target: String = QueueNames.path(name) + "/dead" + query.text
-            let answer = try node.askQueues(target, for: DeadJobsBody.self)
+            let answer = try queues.ask(target, for: DeadJobsBody.self)
             let jobs: [DeadJobsBody.Job] = answer.body.jobs
-            notKnown.formUnion(answer.body.notKnown)
             if isFirst || !jobs.isEmpty {
                 session.show(answer.bytes, listing: "jobs") {
-                    guard !jobs.isEmpty || notKnown.isEmpty else { return "" }
+                    guard !jobs.isEmpty || queues.isComplete else { return "" }
                     let rows: [[Table.Cell]] = jobs.map { Self.row($0, for: session.console) }
                     return isFirst ? table.rendered(rows) : table.continued(rows)
                 }
@@ -74,7 +72,7 @@ struct DeadJobsCommand: NodeCommand {
             place = last.id
             isFirst = false
         }
-        return QueuesCommand.report(notKnown: notKnown.sorted(), to: session.console)
+        return .done
     }
 
     private static func row(_ job: DeadJobsBody.Job, for console: Console) -> [Table.Cell] {
@@ -89,7 +87,7 @@ struct DeadJobsCommand: NodeCommand {
 }
 
 /// `pingctl queues retry`: POST /queues/{name}/retry.
-struct RetryJobsCommand: NodeCommand {
+struct RetryJobsCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "retry",
         abstract: "Gives dead letters back to the workers, with all their attempts and time.",
@@ -111,13 +109,13 @@ struct RetryJobsCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        try choice.perform(.retry, node, session)
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        try choice.perform(.retry, queues, session)
     }
 }
 
 /// `pingctl queues discard`: POST /queues/{name}/discard.
-struct DiscardJobsCommand: NodeCommand {
+struct DiscardJobsCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "discard",
         abstract: "Deletes dead letters of a queue, by their ids or all.",
@@ -142,8 +140,8 @@ struct DiscardJobsCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        try choice.perform(.discard, node, session)
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        try choice.perform(.discard, queues, session)
     }
 }
 
@@ -190,42 +188,45 @@ struct DeadJobChoice: ParsableArguments {
 
     func perform(
         _ action: Action,
-        _ node: NodeClient,
+        _ queues: QueueAnswers,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
-        var status: ExitStatus = .done
         if all {
-            let queue: QueueBody = try look(node)
-            status = QueuesCommand.report(notKnown: queue.notKnown ?? [], to: session.console)
+            let queue: QueueBody = try look(queues)
             guard queue.dead > 0 else {
-                let verb: String = status == .done ? "has no" : "has no known"
+                let verb: String = queues.isComplete ? "has no" : "has no known"
                 session.console.complain("the queue \(name) \(verb) dead letters")
-                return status == .done ? .no : status
+                return queues.absence
             }
-            if let stop = try confirm(action, of: queue.dead, node, session) {
-                return stop == .done ? status : stop
-            }
+            if let stop = try confirm(action, of: queue.dead, queues, session) { return stop }
         }
-        let result: DeadJobsResultBody = try finish(action, node)
+        let result: DeadJobsResultBody = try finish(action, queues)
         let verb: String = action == .retry ? "retried" : "discarded"
         session.show(result) { "\(verb) \(quantity(result.done, "dead letter"))\n" }
-        guard let first = result.unknown.first else { return status }
+        if all, result.left > 0 {
+            session.console.complain(
+                "\(name) now has \(quantity(result.left, "dead letter")); see pingctl queues dead "
+                    + name
+            )
+        }
+        guard let first = result.unknown.first else { return .done }
         let more: String = result.unknown.count > 1 ? " (and \(result.unknown.count - 1) more)" : ""
+        let known: String = queues.isComplete ? "" : "known "
         session.console.complain(
-            "no dead letter has the id \(first)\(more); see pingctl queues dead \(name)"
+            "no \(known)dead letter has the id \(first)\(more); see pingctl queues dead \(name)"
         )
-        return result.done > 0 ? .partly : .no
+        return result.done > 0 ? .partly : queues.absence
     }
 
-    private func look(_ node: NodeClient) throws(PingctlError) -> QueueBody {
-        try node.askQueues(QueueNames.path(name), for: QueueBody.self).body
+    private func look(_ queues: QueueAnswers) throws(PingctlError) -> QueueBody {
+        try queues.ask(QueueNames.path(name), for: QueueBody.self).body
     }
 
     /// Says what will be done, and returns the exit status if the command must not go on.
     private func confirm(
         _ action: Action,
         of count: Int,
-        _ node: NodeClient,
+        _ queues: QueueAnswers,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus? {
         var count: Int = count
@@ -239,7 +240,7 @@ struct DeadJobChoice: ParsableArguments {
             if let status = consent.stop(before: before, of: name, in: session) { return status }
             guard consent.asks(before: before) else { return nil }
             // The person has not agreed to delete jobs that have died since the question.
-            let present: Int = try look(node).dead
+            let present: Int = try look(queues).dead
             guard present > count else { return nil }
             count = present
         }
@@ -248,7 +249,7 @@ struct DeadJobChoice: ParsableArguments {
     /// Sends as many requests as it takes; the result has their sum.
     private func finish(
         _ action: Action,
-        _ node: NodeClient
+        _ queues: QueueAnswers
     ) throws(PingctlError) -> DeadJobsResultBody {
         var sum = DeadJobsResultBody(queue: name, done: 0, unknown: [], left: 0, after: nil)
         var rest: ArraySlice<String> = ids[...]
@@ -257,11 +258,10 @@ struct DeadJobChoice: ParsableArguments {
             rest = rest.dropFirst(QueuesCommand.pageLimit)
             let place: String = sum.after.map { ",\"after\":" + Payload.quoted($0) } ?? ""
             let body: String = all ? "{\"all\":true\(place)}" : "{\"ids\":\(list)}"
-            let result: DeadJobsResultBody = try node.askQueues(
+            let result: DeadJobsResultBody = try queues.ask(
                 QueueNames.path(name) + "/" + action.rawValue,
-                uploading: .json(Array(body.utf8)),
-                for: DeadJobsResultBody.self,
-                waiting: NodeClient.queueWorkTime
+                sending: body,
+                for: DeadJobsResultBody.self
             ).body
             // The counts are another program's, and must not trap.
             sum.done &+= result.done
@@ -269,6 +269,7 @@ struct DeadJobChoice: ParsableArguments {
             sum.left = result.left
             sum.after = result.after
         } while all ? sum.after != nil : !rest.isEmpty
+        sum.notKnown = queues.notKnown
         return sum
     }
 }

@@ -268,8 +268,8 @@ final class JobLeases {
         guard hasExpired else { return }
         leases[token]?.isLost = true
         link.console.complain(
-            "job \(lease.id) has lost its lease, so another worker may run it too; the command "
-                + "goes on (a longer --lease outlasts longer breaks)"
+            "job \(lease.id) has lost its lease, and the command goes on; pingctl queues show "
+                + "tells if it was cancelled, or another worker may run it too"
         )
     }
 

@@ -5,7 +5,7 @@ import GatewayAPI
 import JSONText
 
 /// `pingctl queues cancel`: POST /queues/{name}/cancel.
-struct CancelJobsCommand: NodeCommand {
+struct CancelJobsCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "cancel",
         abstract: "Deletes jobs by their ids, in whatever state they are.",
@@ -28,15 +28,17 @@ struct CancelJobsCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        try choice.perform("cancel", on: "job", node, session) {
+    var doubt: String { "the jobs may still run" }
+
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        try choice.queue.steer(choice.ids, by: "cancel", noun: "job", queues, session) {
             "cancelled \(quantity($0, "job"))"
         }
     }
 }
 
 /// `pingctl queues run`: POST /queues/{name}/run.
-struct RunJobsCommand: NodeCommand {
+struct RunJobsCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "run",
         abstract: "Ends the delay of jobs, or their pause after a failure.",
@@ -59,9 +61,76 @@ struct RunJobsCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        try choice.perform("run", on: "delayed job", node, session) {
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        try choice.queue.steer(choice.ids, by: "run", noun: "delayed job", queues, session) {
             "ended the delay of \(quantity($0, "job"))"
+        }
+    }
+}
+
+/// `pingctl queues free`: POST /queues/{name}/free.
+struct FreeJobsCommand: QueueControlCommand {
+    static let configuration = CommandConfiguration(
+        name: "free",
+        abstract: "Ends the leases of running jobs, as those of a dead worker.",
+        discussion: """
+            The next free worker gets such a job; after its last attempt, it becomes a dead \
+            letter. If its worker lives after all, the job runs twice.
+
+            \(JobChoice.help)
+
+            EXAMPLES
+              pingctl queues jobs orders --state running
+              pingctl queues free orders --worker web3
+              pingctl queues free orders 1f0c9a5e3b7d42a80000000001c4e1d2
+            """
+    )
+
+    @OptionGroup
+    var queue: QueueArgument
+
+    @Argument(
+        help: ArgumentHelp("Ids of jobs, as queues jobs shows them.", valueName: "id"),
+        transform: JobCells.id
+    )
+    var ids: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            "All jobs of this worker; over SQS, that is the name of its node.",
+            valueName: "name"
+        )
+    )
+    var worker: String?
+
+    @OptionGroup(title: "Output")
+    var output: OutputOptions
+
+    @OptionGroup(title: "Connection")
+    var connection: ConnectionOptions
+
+    func validate() throws {
+        guard ids.isEmpty == (worker != nil) else {
+            throw ValidationError("give either ids of running jobs, or --worker NAME")
+        }
+    }
+
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        var ids: [String] = ids
+        if let worker {
+            try queue.readJobs(in: [.running], from: queues) { page in
+                ids += page.body.jobs.filter { $0.worker == worker }.map(\.id)
+            }
+            guard !ids.isEmpty else {
+                session.console.complain(
+                    "found no running job of the worker \(worker); see pingctl queues jobs "
+                        + "\(queue.name) --state running"
+                )
+                return queues.absence
+            }
+        }
+        return try queue.steer(ids, by: "free", noun: "running job", queues, session) {
+            "freed \(quantity($0, "job"))"
         }
     }
 }
@@ -81,42 +150,44 @@ struct JobChoice: ParsableArguments {
         transform: JobCells.id
     )
     var ids: [String]
+}
 
+extension QueueArgument {
     /// Sends as many requests to the route `action` as the ids take, and shows their sum.
-    func perform(
-        _ action: String,
-        on noun: String,
-        _ node: NodeClient,
+    fileprivate func steer(
+        _ ids: [String],
+        by action: String,
+        noun: String,
+        _ queues: QueueAnswers,
         _ session: CommandContext,
         saying sentence: (Int) -> String
     ) throws(PingctlError) -> ExitStatus {
-        var sum = SteeredJobsBody(queue: queue.name, done: 0, unknown: [], notKnown: [])
+        var sum = SteeredJobsBody(queue: name, done: 0, unknown: [], notKnown: [])
         for start in stride(from: 0, to: ids.count, by: QueuesCommand.pageLimit) {
             let list: String = Payload.array(of: ids[start...].prefix(QueuesCommand.pageLimit))
-            let result: SteeredJobsBody = try node.steer(
-                queue.path + "/" + action,
+            let result: SteeredJobsBody = try queues.ask(
+                path + "/" + action,
                 sending: "{\"ids\":\(list)}",
                 for: SteeredJobsBody.self
             ).body
             // The counts are another program's, and must not trap.
             sum.done &+= result.done
             sum.unknown += result.unknown
-            sum.notKnown = Set(sum.notKnown + result.notKnown).sorted()
         }
+        sum.notKnown = queues.notKnown
         session.show(sum) { sentence(sum.done) + "\n" }
         guard let first = sum.unknown.first else { return .done }
         let more: String = sum.unknown.count > 1 ? " (and \(sum.unknown.count - 1) more)" : ""
         let known: String = sum.notKnown.isEmpty ? "" : "known "
         session.console.complain(
-            "no \(known)\(noun) has the id \(first)\(more); see pingctl queues jobs \(queue.name)"
+            "no \(known)\(noun) has the id \(first)\(more); see pingctl queues jobs \(name)"
         )
-        let status = QueuesCommand.report(notKnown: sum.notKnown, to: session.console)
-        return sum.done > 0 || status != .done ? .partly : .no
+        return sum.done > 0 ? .partly : queues.absence
     }
 }
 
 /// `pingctl queues purge`: POST /queues/{name}/purge.
-struct PurgeQueueCommand: NodeCommand {
+struct PurgeQueueCommand: QueueControlCommand {
     enum State: String, CaseIterable, ExpressibleByArgument {
         case waiting, delayed, running
     }
@@ -127,7 +198,7 @@ struct PurgeQueueCommand: NodeCommand {
         discussion: """
             pingctl first says on standard error how many they are. If you have typed it as a \
             command of its own, it asks. Run by a script or another program, it goes on. Jobs that \
-            are added before you answer are deleted too.
+            are added before you answer are deleted too; later ones stay.
 
             Dead letters and settings stay, and the commands of running jobs are not stopped. The \
             exit code is 2 if a member that may have more jobs cannot be asked.
@@ -155,20 +226,22 @@ struct PurgeQueueCommand: NodeCommand {
 
     private var states: [State] { State.allCases.filter { state.isEmpty || state.contains($0) } }
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         // A node that cannot purge must say so before a person is asked.
-        _ = try node.steer(queue.path + "/jobs?state=running&limit=1", for: JobPageBody.self)
-        let found: QueueBody = try node.askQueues(queue.path, for: QueueBody.self).body
+        _ = try queues.ask(queue.path + "/jobs?state=running&limit=1", for: JobPageBody.self)
+        let found: QueueBody = try queues.ask(queue.path, for: QueueBody.self).body
         if let stop = consent.stop(before: consequences(for: found), of: queue.name, in: session) {
             return stop
         }
-        let body: String = "{\"states\":\(Payload.array(of: states.map(\.rawValue)))}"
+        let list: String = Payload.array(of: states.map(\.rawValue))
         let target: String = queue.path + "/purge"
         var sum = PurgedJobsBody(queue: queue.name)
         repeat {
             let deleted: Int = sum.deleted
+            let cutoff: String = sum.cutoff.map { ",\"cutoff\":" + Payload.quoted($0) } ?? ""
+            let body: String = "{\"states\":\(list)\(cutoff)}"
             do throws(PingctlError) {
-                sum = try node.steer(target, sending: body, for: PurgedJobsBody.self).body
+                sum = try queues.ask(target, sending: body, for: PurgedJobsBody.self).body
             } catch {
                 guard deleted > 0 else { throw error }
                 session.console.complain("stopped after deleting \(quantity(deleted, "job"))")
@@ -177,8 +250,9 @@ struct PurgeQueueCommand: NodeCommand {
             // The counts are another program's, and must not trap.
             sum.deleted &+= deleted
         } while sum.more
+        sum.notKnown = queues.notKnown
         session.show(sum) { "deleted \(quantity(sum.deleted, "job"))\n" }
-        return QueuesCommand.report(notKnown: sum.notKnown, to: session.console)
+        return .done
     }
 
     private func consequences(for found: QueueBody) -> Consequences {

@@ -6,7 +6,7 @@ import JSONText
 import TextForms
 
 /// `pingctl queues jobs`: GET /queues/{name}/jobs.
-struct ListJobsCommand: NodeCommand {
+struct ListJobsCommand: QueueControlCommand {
     enum State: String, CaseIterable, ExpressibleByArgument {
         case running, waiting, delayed, damaged
     }
@@ -48,8 +48,9 @@ struct ListJobsCommand: NodeCommand {
         guard limit ?? 1 > 0 else { throw ValidationError("--limit must be at least 1") }
     }
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let console: Console = session.console
+        let states: [State] = State.allCases.filter { state.isEmpty || state.contains($0) }
         var table = Table(
             header: ["ID", "STATE", "ATTEMPTS", "AGE", "NOW", "PAYLOAD", "ERROR"],
             for: console,
@@ -60,9 +61,7 @@ struct ListJobsCommand: NodeCommand {
         var rows: [[Table.Cell]] = []
         var hasShown: Bool = false
         var lastPage: [UInt8] = []
-        var notKnown: Set<String> = []
-        try readPages(from: node) { page in
-            notKnown.formUnion(page.body.notKnown)
+        try queue.readJobs(in: states, limit: limit, from: queues) { page in
             lastPage = page.bytes
             rows += page.body.jobs.map { Self.row($0, for: console) }
             guard rows.count >= (format == .table ? QueuesCommand.pageLimit : 1) else { return }
@@ -75,31 +74,11 @@ struct ListJobsCommand: NodeCommand {
         if !hasShown || !rows.isEmpty {
             session.show(lastPage, listing: "jobs") {
                 // A header without rows would claim that there is no job.
-                guard !rows.isEmpty || notKnown.isEmpty else { return "" }
+                guard !rows.isEmpty || queues.isComplete else { return "" }
                 return hasShown ? table.continued(rows) : table.rendered(rows)
             }
         }
-        return QueuesCommand.report(notKnown: notKnown.sorted(), to: console)
-    }
-
-    /// Reads the jobs of each state in turn, up to `--limit` in all.
-    private func readPages(
-        from node: NodeClient,
-        _ take: (NodeClient.DecodedReply<JobPageBody>) -> Void
-    ) throws(PingctlError) {
-        var left: Int = limit ?? .max
-        for state in State.allCases where self.state.isEmpty || self.state.contains(state) {
-            var place: String?
-            while left > 0 {
-                let size: Int = min(left, QueuesCommand.pageLimit)
-                let query = QueryText(["state": state.rawValue, "after": place, "limit": "\(size)"])
-                let page = try node.steer(queue.path + "/jobs" + query.text, for: JobPageBody.self)
-                take(page)
-                left -= min(left, page.body.jobs.count)
-                guard let next = page.body.after, next != place else { break }
-                place = next
-            }
-        }
+        return .done
     }
 
     private static func row(_ job: JobBody, for console: Console) -> [Table.Cell] {
@@ -120,8 +99,32 @@ struct ListJobsCommand: NodeCommand {
     }
 }
 
+extension QueueArgument {
+    /// Reads the jobs of each state in turn, up to `limit` in all.
+    func readJobs(
+        in states: [ListJobsCommand.State],
+        limit: Int? = nil,
+        from queues: QueueAnswers,
+        _ take: (NodeClient.DecodedReply<JobPageBody>) -> Void
+    ) throws(PingctlError) {
+        var left: Int = limit ?? .max
+        for state in states {
+            var place: String?
+            while left > 0 {
+                let size: Int = min(left, QueuesCommand.pageLimit)
+                let query = QueryText(["state": state.rawValue, "after": place, "limit": "\(size)"])
+                let page = try queues.ask(path + "/jobs" + query.text, for: JobPageBody.self)
+                take(page)
+                left -= min(left, page.body.jobs.count)
+                guard let next = page.body.after, next != place else { break }
+                place = next
+            }
+        }
+    }
+}
+
 /// `pingctl queues show`: GET /queues/{name}/jobs/{id}.
-struct ShowJobCommand: NodeCommand {
+struct ShowJobCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "show",
         abstract: "Shows one job or dead letter, with the errors of its last attempts.",
@@ -149,6 +152,8 @@ struct ShowJobCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
+    var doubt: String { "the job may have come further" }
+
     func validate() throws {
         // Another word could change the path of the request.
         guard !id.isEmpty, id.utf8.allSatisfy(\.isLetterOrDigit) else {
@@ -156,24 +161,19 @@ struct ShowJobCommand: NodeCommand {
         }
     }
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let answer = try node.steer(queue.path + "/jobs/" + id, for: JobBody.self)
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        let answer = try queues.ask(queue.path + "/jobs/" + id, for: JobBody.self)
         session.show(answer.bytes) {
             session.console.table(["", ""], Self.facts(of: answer.body))
                 + Self.failures(of: answer.body)
         }
-        guard let members = answer.body.notKnown, !members.isEmpty else { return .done }
-        session.console.complain(
-            "the job may have come further at \(members.joined(separator: ", ")), which cannot be "
-                + "asked; see pingctl status"
-        )
-        return .partly
+        return .done
     }
 
     private static func facts(of job: JobBody) -> [[Table.Cell]] {
         let ago: (Int) -> String = { ElapsedTime.text(seconds: Double($0)) }
         let facts: KeyValuePairs<String, String?> = [
-            "id": job.id, "state": job.state,
+            "id": job.id, "state": job.state + (job.cancelled == true ? " (cancelled)" : ""),
             "attempts": "\(job.attempt) of \(job.attempts)",
             "added": job.addedAt, "age": job.ageSeconds.map(ago), "due": job.dueAt,
             "worker": job.worker, "running for": job.runningSeconds.map(ago),

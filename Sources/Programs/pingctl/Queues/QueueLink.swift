@@ -71,10 +71,11 @@ struct QueueLink {
 
     /// Says why jobs may wait although a lease has found none; returns whether some may.
     func reportJobsLeft() -> Bool {
-        guard let found = try? client.askQueues(QueueNames.path(queue), for: QueueBody.self).body
+        let queues = QueueAnswers(client)
+        guard let found = try? queues.ask(QueueNames.path(queue), for: QueueBody.self).body
         else { return false }
-        let isKnown = QueuesCommand.report(notKnown: found.notKnown ?? [], to: console) == .done
-        guard found.isPaused, found.waiting > 0 else { return !isKnown }
+        queues.report(to: console)
+        guard found.isPaused, found.waiting > 0 else { return !queues.isComplete }
         console.complain(
             "the queue \(queue) is paused with \(quantity(found.waiting, "waiting job")); to go "
                 + "on, use pingctl queues unpause \(queue)"

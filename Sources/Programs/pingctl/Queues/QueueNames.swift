@@ -39,27 +39,6 @@ struct QueueArgument: ParsableArguments {
 }
 
 extension NodeClient {
-    /// How long a node works on a request for many jobs.
-    static let queueWorkTime: Duration = .seconds(10)
-
-    /// Asks a route that shows or steers jobs; the error names a node that is too old for that.
-    func steer<Body>(
-        _ target: String,
-        method: String? = nil,
-        sending json: String? = nil,
-        for type: Body.Type
-    ) throws(PingctlError) -> DecodedReply<Body> {
-        let upload: Upload? = json.map { .json(Array($0.utf8)) }
-        let wait: Duration = Self.queueWorkTime + Self.grace
-        do throws(PingctlError) {
-            return try ask(target, method: method, uploading: upload, for: type, waiting: wait)
-        } catch {
-            guard error.isUnknownRoute else { throw error }
-            let node: SelfBody? = try? ask("/self", for: SelfBody.self).body
-            throw .noSteering(server, name: node?.name, version: node?.version)
-        }
-    }
-
     /// Asks a route of job queues; the error names a node that is too old for them.
     func askQueues<Body>(
         _ target: String,
@@ -72,6 +51,18 @@ extension NodeClient {
         } catch {
             throw explainingAge(error)
         }
+    }
+
+    /// The same for a route that may have come with a later release than the queues.
+    func explainingAge(_ error: PingctlError, of target: String) -> PingctlError {
+        let route: Substring? = target.prefix { $0 != "?" }.split(separator: "/").dropFirst(2).first
+        guard let route, !["dead", "retry", "discard"].contains(route) else {
+            return explainingAge(error)
+        }
+        guard error.isUnknownRoute else { return error }
+        guard route != "free" else { return .outdated(server) }
+        let node: SelfBody? = try? ask("/self", for: SelfBody.self).body
+        return .noSteering(server, name: node?.name, version: node?.version)
     }
 
     /// Replaces the 404 of a node that has no routes for job queues.

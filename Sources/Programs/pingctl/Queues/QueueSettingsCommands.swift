@@ -4,7 +4,7 @@ import ArgumentParser
 import GatewayAPI
 
 /// `pingctl queues settings`: GET or PATCH /queues/{name}/settings.
-struct QueueSettingsCommand: NodeCommand {
+struct QueueSettingsCommand: QueueControlCommand {
     enum Name: String, CaseIterable, ExpressibleByArgument {
         case lease, delay, ttl, attempts, backoff
         case maxWait = "max-wait"
@@ -91,16 +91,18 @@ struct QueueSettingsCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
+    var doubt: String { "other settings may be in use" }
+
     func validate() throws {
         guard let name = unset.first(where: { json(of: $0) != nil }) else { return }
         throw ValidationError("use either --\(name.rawValue) or --unset \(name.rawValue)")
     }
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let members: [String] = Name.allCases.compactMap { name in
             (unset.contains(name) ? "null" : json(of: name)).map { "\"\(name.field)\":\($0)" }
         }
-        return try queue.settings(changing: members, node, session) { settings in
+        return try queue.settings(changing: members, queues, session) { settings in
             let rows: [(name: String, value: String?, usual: String)] =
                 [
                     ("lease", settings.lease, "30s"), ("delay", settings.delay, "0s"),
@@ -136,12 +138,13 @@ struct QueueSettingsCommand: NodeCommand {
 }
 
 /// `pingctl queues pause`: PATCH /queues/{name}/settings.
-struct PauseQueueCommand: NodeCommand {
+struct PauseQueueCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "pause",
         abstract: "Lets a queue hand out no job, until pingctl queues unpause.",
         discussion: """
-            Running jobs go on, and programs can still add jobs. Their ttl goes on counting.
+            Running jobs go on, and programs can still add jobs. Their ttl goes on counting. The \
+            exit code is 2 if a member that may still hand out jobs cannot be asked.
 
             EXAMPLES
               pingctl queues pause orders
@@ -157,15 +160,18 @@ struct PauseQueueCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        try queue.settings(changing: ["\"paused\":true"], node, session) { _ in
+    var doubt: String { "jobs may still start" }
+
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        queue.warnIfUnknown(queues, session.console)
+        return try queue.settings(changing: ["\"paused\":true"], queues, session) { _ in
             "paused \(queue.name)\n"
         }
     }
 }
 
 /// `pingctl queues unpause`: PATCH /queues/{name}/settings.
-struct UnpauseQueueCommand: NodeCommand {
+struct UnpauseQueueCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "unpause",
         abstract: "Lets a paused queue hand out its jobs again.",
@@ -184,22 +190,36 @@ struct UnpauseQueueCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        try queue.settings(changing: ["\"paused\":null"], node, session) { _ in
+    var doubt: String { "some jobs may still wait" }
+
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        queue.warnIfUnknown(queues, session.console)
+        return try queue.settings(changing: ["\"paused\":null"], queues, session) { _ in
             "unpaused \(queue.name)\n"
         }
     }
 }
 
 extension QueueArgument {
+    /// A queue may be paused before its first job, but more often its name is mistyped.
+    fileprivate func warnIfUnknown(_ queues: QueueAnswers, _ console: Console) {
+        // A token may have operate without read.
+        guard let found = try? queues.ask(path, for: QueueBody.self).body, !found.exists else {
+            return
+        }
+        console.complain(
+            "no queue \(name) has jobs, workers or settings; pingctl queues shows the names"
+        )
+    }
+
     /// Patches the settings with these members of an object, if there are any, and shows them.
     fileprivate func settings(
         changing members: [String],
-        _ node: NodeClient,
+        _ queues: QueueAnswers,
         _ session: CommandContext,
         table: (QueueSettingsBody) -> String
     ) throws(PingctlError) -> ExitStatus {
-        let answer = try node.steer(
+        let answer = try queues.ask(
             path + "/settings",
             method: members.isEmpty ? nil : "PATCH",
             sending: members.isEmpty ? nil : "{\(members.joined(separator: ","))}",

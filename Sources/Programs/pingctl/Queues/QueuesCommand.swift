@@ -35,7 +35,8 @@ struct QueuesCommand: ParsableCommand {
     /// The commands that 0.5.0 did not have, and whose names it took for those of queues.
     private static var steering: [any ParsableCommand.Type] {
         [
-            ListJobsCommand.self, ShowJobCommand.self, RunJobsCommand.self, CancelJobsCommand.self,
+            ListJobsCommand.self, ShowJobCommand.self, RunJobsCommand.self, FreeJobsCommand.self,
+            CancelJobsCommand.self,
             PurgeQueueCommand.self, QueueSettingsCommand.self, PauseQueueCommand.self,
             UnpauseQueueCommand.self,
         ]
@@ -53,21 +54,10 @@ struct QueuesCommand: ParsableCommand {
         let words: [String] = [arguments[0], "list"] + arguments.dropFirst()
         return (try? PingctlCommand.parseAsRoot(words)) as? ListQueuesCommand
     }
-
-    /// Names the members whose jobs an answer lacks, and returns the exit status for that.
-    static func report(notKnown members: [String], to console: Console) -> ExitStatus {
-        guard !members.isEmpty else { return .done }
-        let state: String = members.count == 1 ? "is away or does" : "are away or do"
-        console.complain(
-            "there may be more jobs: \(members.joined(separator: ", ")) \(state) not answer; see "
-                + "pingctl status"
-        )
-        return .partly
-    }
 }
 
 /// `pingctl queues list`: GET /queues, or GET /queues/{name}.
-struct ListQueuesCommand: NodeCommand {
+struct ListQueuesCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "list",
         abstract: "Shows the jobs, workers and holders of all queues, or of one.",
@@ -101,15 +91,15 @@ struct ListQueuesCommand: NodeCommand {
 
     func validate() throws { if let name { try QueueNames.check(name) } }
 
-    func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+    func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let console: Console = session.console
         let all: QueuesBody
         if let name {
-            let answer = try node.askQueues(QueueNames.path(name), for: QueueBody.self)
+            let answer = try queues.ask(QueueNames.path(name), for: QueueBody.self)
             all = QueuesBody(queues: [answer.body], notKnown: answer.body.notKnown ?? [])
             session.show(answer.bytes) { Self.table(all, for: console) }
         } else {
-            let answer = try node.askQueues("/queues", for: QueuesBody.self)
+            let answer = try queues.ask("/queues", for: QueuesBody.self)
             all = answer.body
             session.show(answer.bytes, listing: "queues") { Self.table(all, for: console) }
         }
@@ -120,7 +110,7 @@ struct ListQueuesCommand: NodeCommand {
                     + "\(name) QUEUE"
             )
         }
-        return QueuesCommand.report(notKnown: all.notKnown, to: console)
+        return .done
     }
 
     /// What the columns do not say about a queue.
