@@ -41,8 +41,8 @@ import WireSecurity
         ("SetQueueAttributes", #""Attributes":{"DelaySeconds":"901"}"#, .invalidAttributeValue),
         ("SetQueueAttributes", #""Attributes":{"QueueArn":"a"}"#, .invalidAttributeName),
         (
-            "SetQueueAttributes", #""Attributes":{"MaximumMessageSize":"1024"}"#,
-            .unsupportedOperation
+            "SetQueueAttributes", #""Attributes":{"MaximumMessageSize":"2000000"}"#,
+            .invalidAttributeValue
         ),
     ]
 

@@ -12,10 +12,12 @@ import SQS
 
 /// Creates, finds, lists, purges and deletes queues, and reads and sets their attributes.
 ///
-/// Every name works for messages. A queue is found and listed only if it has settings: frameworks
-/// create a queue that they do not find, and some tell their visibility timeout only then.
+/// Every name works for messages. A queue is found and listed only if it has a lease: frameworks
+/// create a queue that they do not find, and some tell their visibility timeout only then. They do
+/// that before their first send, so it works without the holders, as the send does.
 struct QueueActions: Sendable {
     private static let account: String = "000000000000"
+    private static let unknownSettings: String = "settings-not-known"
     private static let time: Duration = Deadline.holder(after: QueueBudget.copyLimit).time
     /// Each takes `QueuePurge.workTime`, and SDKs wait for a minute.
     private static let purgeRounds: Int = 3
@@ -25,15 +27,32 @@ struct QueueActions: Sendable {
     let request: Request
     let signer: SigningClient
 
-    private func url(of name: String) -> String {
-        "\(request.scheme)://\(request.fields["Host"] ?? "localhost")/\(Self.account)/\(name)"
+    /// Only the client that has sent `X-Forwarded-Proto` gets the URL, so a false one does no harm.
+    private var scheme: String {
+        let first = request.fields["X-Forwarded-Proto"]?.prefix { $0 != "," }.lowercased()
+        return ["http", "https"].first { $0 == first } ?? "\(request.scheme)"
     }
 
-    private var located: Response { Response { $0.member("QueueUrl", url(of: queue)) } }
+    private func url(of name: String) -> String {
+        "\(scheme)://\(request.fields["Host"] ?? "localhost")/\(Self.account)/\(name)"
+    }
+
+    private func located(doubt: String? = nil) -> Response {
+        Response(doubt: doubt) { $0.member("QueueUrl", url(of: queue)) }
+    }
+
+    /// For a client that could not create the queue, any setting makes it exist.
+    private func exists(_ name: String, hasSettings: Bool, hasLease: Bool) -> Bool {
+        hasLease || hasSettings && signer.refusal(of: .operate, at: name) != nil
+    }
+
+    private func exists(with settings: QueueSettings?) -> Bool {
+        exists(queue, hasSettings: settings != nil, hasLease: settings?.lease != nil)
+    }
 
     private var missing: SQSError {
         let message =
-            "The queue \(queue) has no settings; CreateQueue makes them, and keeps its jobs."
+            "The queue \(queue) has no lease; CreateQueue sets one, and keeps its jobs."
         return SQSError(.queueDoesNotExist, message)
     }
 
@@ -43,22 +62,30 @@ struct QueueActions: Sendable {
 
     func create(_ wanted: [QueueAttribute: Duration]) -> Handling {
         .sqs(within: Self.time) {
-            let former: QueueSettings? = try await client.settings(of: queue).values
-            for (attribute, value) in wanted where attribute.stored(in: former) ?? value != value {
+            let (former, isKnown) = try await client.settingsIfKnown(of: queue)
+            // A change would replace settings that nobody has seen, such as a pause.
+            guard isKnown else { return located(doubt: Self.unknownSettings) }
+            let isNew: Bool = !exists(with: former)
+            for (attribute, value) in wanted
+            where !isNew && attribute.stored(in: former) ?? value != value {
                 let message: String =
                     "The queue \(queue) exists with another \(attribute.rawValue); change it with "
                     + "SetQueueAttributes."
                 throw SQSError(.queueNameExists, message)
             }
-            var values = wanted.filter { $0.key.stored(in: former) == nil }
-            for attribute in QueueAttribute.allCases where former == nil {
-                values[attribute] = wanted[attribute] ?? attribute.value(in: nil)
+            var values: [QueueAttribute: Duration] = [:]
+            for attribute in QueueAttribute.allCases where attribute.stored(in: former) == nil {
+                values[attribute] = wanted[attribute] ?? (isNew ? attribute.value(in: nil) : nil)
             }
-            if !values.isEmpty {
-                try signer.require([.operate], at: queue)
+            guard !values.isEmpty else { return located() }
+            try signer.require([.operate], at: queue)
+            do throws(Problem) {
                 try await store(values)
+                return located()
+            } catch {
+                guard error.body.code == "holder-outdated" else { throw error }
+                return located(doubt: error.body.code)
             }
-            return located
         }
     }
 
@@ -76,15 +103,22 @@ struct QueueActions: Sendable {
 
     func find() -> Handling {
         .sqs(within: Self.time) {
-            guard try await client.settings(of: queue).values != nil else { throw missing }
-            return located
+            let (settings, isKnown) = try await client.settingsIfKnown(of: queue)
+            guard !isKnown || exists(with: settings) else { throw missing }
+            return located(doubt: isKnown ? nil : Self.unknownSettings)
         }
     }
 
     func list(prefix: String, limit: Int?, after: String?) -> Handling {
         .sqs(within: Self.time) {
             let all: QueuesBody = try await client.count()
-            let names: [String] = all.queues.filter { $0.settings != nil }.map(\.name).filter {
+            let names: [String] = all.queues.filter {
+                exists(
+                    $0.name,
+                    hasSettings: $0.settings != nil,
+                    hasLease: $0.settings?.lease != nil
+                )
+            }.map(\.name).filter {
                 $0.hasPrefix(prefix) && $0 > after ?? "" && signer.sees(queue: $0)
             }
             let page: ArraySlice<String> = names.prefix(limit ?? 1_000)
@@ -98,12 +132,11 @@ struct QueueActions: Sendable {
     func attributes(_ names: Set<String>) -> Handling {
         .sqs(within: Self.time) {
             let wantsAll: Bool = names.contains("All")
-            // Also fails if no holder answers, whose jobs must not be counted as none.
-            let settings: QueueSettings? = try await client.settings(of: queue).values
+            let (settings, isKnown) = try await client.settingsIfKnown(of: queue)
             let region: String = (try? RequestSignature(in: request.fields))?.region ?? "us-east-1"
             var values: [String: String] = QueueAttribute.constants
             values["QueueArn"] = "arn:aws:sqs:\(region):\(Self.account):\(queue)"
-            for attribute in QueueAttribute.allCases {
+            for attribute in QueueAttribute.allCases where isKnown {
                 values[attribute.rawValue] = "\(attribute.value(in: settings).components.seconds)"
             }
             var notKnown: [String] = []
@@ -118,7 +151,8 @@ struct QueueActions: Sendable {
                 }
             }
             let shown = values.filter { wantsAll || names.contains($0.key) }.sorted(by: <)
-            return Response(doubt: Self.doubt(about: notKnown)) { json in
+            let doubt: String? = isKnown ? Self.doubt(about: notKnown) : Self.unknownSettings
+            return Response(doubt: doubt) { json in
                 guard !shown.isEmpty else { return }
                 json.key("Attributes")
                 json.openObject()

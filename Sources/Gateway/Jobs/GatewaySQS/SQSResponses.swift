@@ -30,9 +30,12 @@ extension SQSError {
 }
 
 extension Response {
-    fileprivate static let fieldsOfSQS: HeaderFields = [
-        "Content-Type": "application/x-amz-json-1.0", "Cache-Control": "no-store",
-    ]
+    fileprivate static var fieldsOfSQS: HeaderFields {
+        [
+            "Content-Type": "application/x-amz-json-1.0", "Cache-Control": "no-store",
+            "x-amzn-RequestId": UInt128.random(in: .min ... .max).uuid,
+        ]
+    }
 
     /// - `doubt`: why the result may be incomplete, for which SQS has no field.
     init(sqs json: JSONWriter, doubt: String? = nil) {

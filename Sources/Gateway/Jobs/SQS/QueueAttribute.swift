@@ -34,15 +34,19 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
             "DeduplicationScope": ("", order), "FifoThroughputLimit": ("", order),
             "RedrivePolicy": ("", redrive), "RedriveAllowPolicy": ("", redrive),
             "Policy": ("", "has no policies and no SNS; give clients a token with queue=NAME"),
-            "KmsMasterKeyId": ("", keys), "KmsDataKeyReusePeriodSeconds": ("", keys),
-            "SqsManagedSseEnabled": ("false", keys),
-            "MaximumMessageSize": ("\(SQSMessage.sizeLimit)", "has the same limit for all queues"),
+            "KmsMasterKeyId": ("", keys), "SqsManagedSseEnabled": ("false", keys),
         ]
     }()
 
+    /// The attributes that need no setting: messages of that size pass, and no key is reused.
+    private static let fulfilled: [String: ClosedRange<Int>] = [
+        "MaximumMessageSize": 1_024...SQSMessage.sizeLimit,
+        "KmsDataKeyReusePeriodSeconds": 60...86_400,
+    ]
+
     /// What `GetQueueAttributes` may ask for; pingd does not know the two times.
     static let readable = Set<String>(
-        allCases.map(\.rawValue) + counts + lacking.keys + [
+        allCases.map(\.rawValue) + counts + lacking.keys + Array(fulfilled.keys) + [
             "All", "QueueArn", "CreatedTimestamp", "LastModifiedTimestamp",
         ]
     )
@@ -98,15 +102,15 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
                 guard text.lowercased() != off else { continue }
                 throw SQSError(.unsupportedOperation, "Leave out \(name): pingd \(advice).")
             }
-            guard let attribute = QueueAttribute(rawValue: name) else {
+            let attribute = QueueAttribute(rawValue: name)
+            guard let range = attribute?.range ?? fulfilled[name] else {
                 throw SQSError(.invalidAttributeName, "No queue can set \(name.excerpt).")
             }
-            let range: ClosedRange<Int> = attribute.range
             guard let seconds = Int(text), range.contains(seconds) else {
                 let rule: String = "a whole number from \(range.lowerBound) to \(range.upperBound)"
                 throw SQSError(.invalidAttributeValue, "\(name) must be \(rule).")
             }
-            values[attribute] = .seconds(seconds)
+            if let attribute { values[attribute] = .seconds(seconds) }
         }
         return values
     }

@@ -156,7 +156,7 @@ extension JSONWriter {
 
 extension Job.ID {
     /// The digits of `jobText`, grouped as in a UUID.
-    fileprivate var uuid: String {
+    package var uuid: String {
         var digits: [UInt8] = Array(jobText.utf8)
         for place in [20, 16, 12, 8] { digits.insert(UInt8(ascii: "-"), at: place) }
         return String(decoding: digits, as: UTF8.self)
