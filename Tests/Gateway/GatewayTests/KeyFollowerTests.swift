@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayAPI
 import MessageBuffers
 import Messaging
@@ -8,6 +9,7 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayMessages
 @testable import Journal
 @testable import Memberlist
 
@@ -66,6 +68,33 @@ import Testing
     private func copy(of id: String, _ served: ServedNode) throws -> String {
         let report: SendResultBody = try served.ask("GET /send/\(id)").decoded()
         return report.results.map { "\($0.to) \($0.status)" }.joined(separator: ", ")
+    }
+
+    @Test func `an owner is stalled after three silent looks in a row, and then after one`() {
+        var stalls = StalledOwners()
+        let looks: [Set<String>] = [["a", "b"], ["a"], ["a", "b"], [], ["a", "b"]]
+        let stalled = looks.map { silent in
+            stalls.note(silent: silent, at: .origin)
+            return stalls.present
+        }
+        #expect(stalled == [[], [], ["a"], [], ["a"]])
+        stalls.note(silent: ["a"], at: .origin + .seconds(600))
+        #expect(!stalls.isRecent("a"))
+    }
+
+    @Test(.longerWhenAsked)
+    func `a message that follows its key leaves an owner that lives and confirms nothing`()
+        async throws
+    {
+        try await served { served, _ in
+            let (staying, following) = (
+                try post(follow: false, served), try post(follow: true, served)
+            )
+            try eventually("the next owner") {
+                try copy(of: following, served) == "node4 delivered"
+            }
+            #expect(try copy(of: staying, served) == "node3 queued")
+        }
     }
 
     @Test(arguments: [(1_024, 202), (1_025, 400)])

@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
+import Determinism
+import GatewayAPI
 import GatewayCluster
+import GatewayRequests
 import Journal
 import Memberlist
+import Reactor
 import Synchronization
 import TextForms
 
-/// Gives the durable messages that follow their key to the next owner, when one dies or leaves.
+/// Gives the durable messages that follow their key to the next owner, when one cannot take them.
 ///
-/// A message for a live member is never moved: it may be on its way, and would arrive twice.
+/// That is an owner that has died or left, or one that lives and confirms nothing, as when its disk
+/// hangs. Any other keeps its messages: they may be on their way, and would arrive twice.
 final class KeyFollower: Sendable {
     /// Bytes of the key, the service and the tags of a stored choice.
     static let choiceBytes: Int = 1_024
@@ -25,6 +30,7 @@ final class KeyFollower: Sendable {
         /// The version of the roster for which the journal was last read.
         var version: UInt64?
         var moved: UInt64 = 0
+        var stalls = StalledOwners()
     }
 
     private static let metrics: [Metric<State>] = [
@@ -40,43 +46,65 @@ final class KeyFollower: Sendable {
     private let roster: Roster
     private let receipts: DeliveryTracker
     private let waits: OutboxWaits
+    private let delivery: OutboxDriver
     private let tasks = KeyedTasks()
+    private let watch = Alarm()
     private let state = Mutex(State())
 
     init(
         _ journal: JournalStore,
         _ roster: Roster,
         _ receipts: DeliveryTracker,
-        _ waits: OutboxWaits
+        _ waits: OutboxWaits,
+        _ delivery: OutboxDriver
     ) {
         self.journal = journal
         self.roster = roster
         self.receipts = receipts
         self.waits = waits
+        self.delivery = delivery
     }
 
     var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
 
-    /// Notes messages that were stored; returns whether `check` must be called.
-    func note(_ posts: [OutboxPost]) -> Bool {
+    /// Notes messages that were stored.
+    func note(_ posts: [OutboxPost]) {
         let names = Set(posts.lazy.filter { $0.following != nil }.flatMap(\.recipients))
-        guard !names.isEmpty else { return false }
+        guard !names.isEmpty else { return }
         state.withLock { $0.recipients.formUnion(names) }
+        watchOwners()
         // The owner may have died between the choice and the commit.
-        guard !names.allSatisfy(roster.isPresent) else { return false }
+        guard !names.allSatisfy(roster.isPresent) else { return }
         state.withLock { $0.isDue = true }
-        return true
+        check()
     }
 
-    /// Moves what waits for absent members, in a task, and calls `deliver` for each new recipient.
-    func check(_ deliver: @escaping @Sendable (String) -> Void) {
+    private func watchOwners() {
+        watch.set(to: MonotonicClock.now + StalledOwners.interval) { [weak self] in
+            guard let self else { return }
+            let isEmpty: Bool = journal.statistics.outboxMessages == 0
+            let owners: Set<String> = isEmpty ? [] : state.withLock(\.recipients)
+            let silent: Set<String> = owners.filter {
+                self.delivery.reason(for: $0) == .notConfirmed
+            }
+            state.withLock { state in
+                state.stalls.note(silent: silent, at: MonotonicClock.now)
+                state.isDue = state.isDue || !state.stalls.present.isEmpty
+            }
+            check()
+            if !owners.isEmpty { watchOwners() }
+        }
+    }
+
+    /// Moves what waits for absent and stalled members, in a task.
+    func check() {
         guard state.withLock({ $0.isDue || !$0.recipients.isEmpty }) else { return }
         tasks.wake("") { [self] _ in
             guard let snapshot = try? roster.complete(), beginRound(for: snapshot) else {
                 return false
             }
             do throws(JournalError) {
-                try await moveAll(by: snapshot, deliver)
+                try await moveAll(by: snapshot)
             } catch {
                 guard error.canGoOn else { return false }
                 state.withLock { $0.isDue = true }
@@ -101,10 +129,7 @@ final class KeyFollower: Sendable {
         }
     }
 
-    private func moveAll(
-        by snapshot: MemberSnapshot,
-        _ deliver: (String) -> Void
-    ) async throws(JournalError) {
+    private func moveAll(by snapshot: MemberSnapshot) async throws(JournalError) {
         var last: UInt64 = 0
         while case let page = try await journal.perform(
             .following(after: last, limit: Self.pageSize)
@@ -113,24 +138,29 @@ final class KeyFollower: Sendable {
             let moves = moves(of: page, by: snapshot)
             let owners = Set(moves.map(\.recipient))
             state.withLock { $0.recipients.formUnion(owners.union(page.map(\.recipient))) }
+            watchOwners()
             guard !moves.isEmpty else { continue }
             try await store(moves)
-            for owner in owners { deliver(owner) }
+            for owner in owners { delivery.wake(owner) }
         }
     }
 
     /// Finds the next owners; a message whose key has no owner stays where it is.
     private func moves(of page: [FollowingMessage], by snapshot: MemberSnapshot) -> [OutboxMove] {
         var known: (choice: MemberChoice, candidates: [Member])?
+        let stalls: StalledOwners = state.withLock(\.stalls)
         return page.compactMap { message in
             // The snapshot may be older than the message, so the recipient is looked up afresh.
-            guard !roster.isPresent(message.recipient),
+            let isPresent: Bool = roster.isPresent(message.recipient)
+            guard !isPresent || stalls.present.contains(message.recipient),
                 let choice = MemberChoice(stored: message.choice), let key = choice.key
             else { return nil }
             if known?.choice.service != choice.service || known?.choice.tags != choice.tags {
                 known = (choice, (try? choice.candidates(in: snapshot, roster)) ?? [])
             }
-            guard let owner = Ownership(of: key).owners(1, among: known?.candidates ?? []).first,
+            var candidates: [Member] = known?.candidates ?? []
+            if isPresent { candidates.removeAll { stalls.isRecent($0.name) } }
+            guard let owner = Ownership(of: key).owners(1, among: candidates).first,
                 owner.name != message.recipient
             else { return nil }
             return OutboxMove(message, to: owner.name)
@@ -152,5 +182,27 @@ final class KeyFollower: Sendable {
             }
         }
         _ = try result.get()
+    }
+}
+
+/// The owners that live, and have confirmed nothing at several looks in a row.
+struct StalledOwners: Sendable {
+    /// The time between two looks.
+    static let interval: Duration = .seconds(5)
+    private static let looks: Int = 3
+    /// For so long, one look is enough for a relapse, and no stalled owner passes messages to it.
+    private static let memory: Duration = .seconds(600)
+
+    private(set) var present: Set<String> = []
+    private var silentLooks: [String: Int] = [:]
+    private var lastStall: [String: Instant] = [:]
+
+    func isRecent(_ name: String) -> Bool { lastStall[name] != nil }
+
+    mutating func note(silent: Set<String>, at now: Instant) {
+        lastStall = lastStall.filter { now - $1 < Self.memory }
+        silentLooks = silent.reduce(into: [:]) { $0[$1] = silentLooks[$1, default: 0] + 1 }
+        present = silent.filter { isRecent($0) || silentLooks[$0, default: 0] >= Self.looks }
+        for name in present { lastStall[name] = now }
     }
 }

@@ -52,7 +52,7 @@ package final class Outbox: Sendable {
         self.logger = logger
         results = OutboxResults(receipts, routes: access.node.routes)
         delivery = OutboxDriver(journal, access, results, logger)
-        follower = KeyFollower(journal, access.roster, receipts, results.waits)
+        follower = KeyFollower(journal, access.roster, receipts, results.waits, delivery)
     }
 
     /// The numbers of the outbox and its journal.
@@ -71,16 +71,14 @@ package final class Outbox: Sendable {
     package func start() {
         Task { await expire() }
         Task { for recipient in try await recipients() { delivery.wake(recipient.name) } }
-        followKeys()
+        follower.check()
     }
 
     /// Starts the deliveries to members that are alive again; call it when the member list changes.
     package func membersChanged() {
-        followKeys()
+        follower.check()
         delivery.membersChanged()
     }
-
-    private func followKeys() { follower.check(delivery.wake) }
 
     /// Answers the requests that wait, because the API server ends.
     package func endWaits() { results.waits.end() }
@@ -142,7 +140,7 @@ package final class Outbox: Sendable {
             case .waiting(let numbers, let refused):
                 for recipient in outgoing.recipients { delivery.wake(recipient) }
                 if let ttl = outgoing.posts.lazy.map(\.ttl).min() { expire(in: ttl) }
-                if follower.note(outgoing.posts) { followKeys() }
+                follower.note(outgoing.posts)
                 if !refused.isEmpty {
                     results.countRefused(outgoing.statuses(refused).count { $0 == .refused })
                 }
