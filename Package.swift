@@ -116,7 +116,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             name: "Journal",
             dependencies: [
                 "CLinux", "CSQLite", "JobQueue", "Reactor", "Counting", "Determinism", "TextForms",
-                "OutboxProtocol", deque,
+                "OutboxProtocol", "Wire", deque,
             ]
         ),
         .target(

@@ -6351,8 +6351,11 @@ components:
               attempts:
                 type: integer
                 minimum: 1
-                description: How often the message was handed out.
+                description: How often the message was handed out; 1 if it was damaged before that.
               message: { $ref: '#/components/schemas/Message' }
+              damaged:
+                type: boolean
+                description: True if the payload is left out, because the message has failed its checksum.
     Consumers:
       type: object
       required: [consumers]

@@ -64,6 +64,28 @@ import Testing
         return body.counters[name] ?? body.queues[name]
     }
 
+    @Test func `a checked batch with any flipped bit is refused, and an intact one is stored`()
+        async throws
+    {
+        let two = try await recipient(Self.journal())
+        let batch = OutboxBatch(identity: 7, entries: [.init(number: 1, payload: [49])])
+        let bytes = CheckedBatch(body: batch.bytes, isNext: false).bytes
+        for index in bytes.indices {
+            var flipped = bytes
+            flipped[index] ^= 1
+            #expect(CheckedBatch(flipped) == nil)
+        }
+        func call(_ body: [UInt8]) async throws -> [UInt8] {
+            try await one.node
+                .call("pingd.deliver-checked", of: "node2", body: body, timeout: .waitLimit)
+        }
+        await #expect(throws: CallError.failed("damaged")) {
+            try await call([1] + bytes.dropFirst())
+        }
+        #expect(try await call(bytes) == OutboxReply(highest: 0).bytes)
+        #expect(try texts(two) == ["1"])
+    }
+
     /// Calls node2 with the message `number`; the first one goes by `pingd.deliver`.
     private func call(_ number: UInt8, change: (inout [UInt8]) -> Void = { _ in }) -> Task<
         [UInt8], any Error

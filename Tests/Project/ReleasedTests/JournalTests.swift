@@ -9,7 +9,7 @@ import Testing
 ///
 /// `Tests/Released/README.md` says what is in it, and how a further format is recorded.
 @Suite(.scoped) struct JournalTests {
-    static let formats = (1...7).map { "journal-v\($0)" }
+    static let formats = (1...8).map { "journal-v\($0)" }
     /// Of format 3, as 0.3.0 wrote it.
     private static let batches: String = "journal-v3-batches"
     private static let durable = 1...3
@@ -55,6 +55,21 @@ import Testing
         let job = try node.ask("GET /queues/r/jobs?state=delayed").decoded(JobPageBody.self).jobs[0]
         #expect(job.text == "failed" && job.attributes == ["trace": "a1"])
         #expect(job.failures.map(\.error) == ["no database"] && job.worker == "w1")
+        try node.stop()
+    }
+
+    @Test func `a journal of format 8 tells its cancelled job from its finished one`() throws {
+        let node = try NodeProcess("one", ["--data-dir", ReleasedJournal("journal-v8").path])
+        try eventually("the member two to count as dead") {
+            try node.ask("GET /queues").status == 200
+        }
+        for (file, isCancelled) in [("job-cancelled", true), ("job-done", nil)] {
+            let added = try JSONDecoder()
+                .decode(AddedJobsBody.self, from: Released.data("journal-v8/\(file).json"))
+            let job: JobBody = try node.ask("GET /queues/\(added.queue)/jobs/\(added.ids[0])")
+                .decoded()
+            #expect(job.state == "done" && job.cancelled == isCancelled)
+        }
         try node.stop()
     }
 

@@ -82,6 +82,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case consumerBehind = "consumer-behind"
     case consumerStuck = "consumer-stuck"
     case messagesLost = "messages-lost"
+    case messagesDamaged = "messages-damaged"
     case messagesUnread = "messages-unread"
     case inboxFull = "inbox-full"
     case outboxBlocked = "outbox-blocked"
@@ -273,7 +274,7 @@ extension FindingCode {
         case .reloadFailed, .accessLogFailing, .bufferHangs, .gatewayRefused: Row(.warning)
         case .consumerBehind, .consumerStuck: Row(.warning)
         case .messagesLost: Row(.error)
-        case .messagesUnread: Row(.warning)
+        case .messagesUnread, .messagesDamaged: Row(.warning)
         case .inboxFull: Row(.warning)
         case .outboxBlocked: Row(.warning)
         case .messagesExpired: Row(.warning)

@@ -150,6 +150,8 @@ package struct StorageFacts: Sendable {
     /// Whether the backlog takes more than four fifths of the inbox.
     package var isNearlyFull: Bool = false
     package var deadLetters: Int = 0
+    /// The messages that have lately failed their checksum.
+    package var damaged: Int = 0
     package var consumers: [Consumer] = []
     /// Consumers that are absent or keep failing, with the number of messages affected.
     package var stuck: [(name: String, isAbsent: Bool, messages: Int)] = []

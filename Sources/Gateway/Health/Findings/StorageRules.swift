@@ -26,7 +26,7 @@ struct StorageRules {
     var all: [FindingBody] {
         let takeover = TakeoverRules(stored: stored, node: node.name).findings
         let inbox = [losses, fullInbox, consumers, stuck, unread, deadLetters].flatMap { $0 }
-        return journal + takeover + inbox + outbox + expired
+        return journal + damaged + takeover + inbox + outbox + expired
     }
 
     private var journal: [FindingBody] {
@@ -40,6 +40,20 @@ struct StorageRules {
                 advice: "Free or repair the disk of its data directory.",
                 evidence: lost > 0
                     ? ["\(lost) messages were lost \(NodeRules.recently(node))."] : []
+            )
+        ]
+    }
+
+    private var damaged: [FindingBody] {
+        guard stored.damaged > 0 else { return [] }
+        return [
+            FindingBody(
+                .messagesDamaged,
+                of: node.name,
+                "\(node.name) has found \(Self.text(stored.damaged, "damaged message")), and has "
+                    + "given none to a reader.",
+                advice: "Check its disk and memory. The log names the messages, for their senders "
+                    + "to send again."
             )
         ]
     }

@@ -12,14 +12,8 @@ import Synchronization
 final class HolderReporter: Sendable {
     private struct State: Sendable {
         var trouble: String?
-        var damaged: Int = 0
-        var lastDamage: Instant?
+        var damage = RecentDamage()
     }
-
-    /// How long damage stays a finding after the last one.
-    private static let damageMemory: Duration = .seconds(3_600)
-    /// Damaged jobs that are logged within that time.
-    private static let loggedDamage: Int = 20
 
     let whenTroubled = Mutex<(@Sendable () -> Void)?>(nil)
     private let tag: OwnJobTag
@@ -35,11 +29,7 @@ final class HolderReporter: Sendable {
 
     var trouble: String? { state.withLock(\.trouble) }
 
-    var recentDamage: Int { state.withLock { Self.recentDamage(in: $0) } }
-
-    private static func recentDamage(in state: State) -> Int {
-        state.lastDamage.map { MonotonicClock.now - $0 < damageMemory } == true ? state.damaged : 0
-    }
+    var recentDamage: Int { state.withLock { $0.damage.count(at: MonotonicClock.now) } }
 
     @Sendable func tell(_ news: JobDriver.News) {
         switch news {
@@ -48,12 +38,7 @@ final class HolderReporter: Sendable {
             guard trouble == nil || directory.otherHolders > 0 else { return }
             announce(trouble, run: run, hasJobs: hasJobs, error: error)
         case .damage(let id, let queue):
-            let count: Int = state.withLock { state in
-                state.damaged = Self.recentDamage(in: state) + 1
-                state.lastDamage = MonotonicClock.now
-                return state.damaged
-            }
-            guard count <= Self.loggedDamage else { return }
+            guard state.withLock({ $0.damage.note(at: MonotonicClock.now) }) else { return }
             logger.warning(
                 "a job is damaged on this disk, and is fetched from its other holder",
                 metadata: ["queue": "\(queue)", "id": "\(id.jobText)"]

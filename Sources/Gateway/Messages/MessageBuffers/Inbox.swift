@@ -186,6 +186,8 @@ package struct InboxPage: Equatable, Sendable {
     package var oldest: UInt64
     /// Whether messages after the reader's number are missing.
     package var gap: Bool
+    /// The numbers of the messages that are left out because they are damaged.
+    package var withheld: [UInt64] = []
 
     package init(entries: [Entry] = [], next: UInt64, oldest: UInt64, gap: Bool) {
         self.entries = entries

@@ -94,6 +94,8 @@ package struct OutboxMessage: Equatable, Sendable {
     package var attempts: Int
     package var topic: String?
     package var payload: [UInt8]
+    /// Whether it has failed its checksum; the exchange gets no such message.
+    package var isDamaged: Bool = false
 
     package init(
         identity: UInt64,

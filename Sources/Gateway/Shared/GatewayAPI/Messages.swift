@@ -184,6 +184,8 @@ package struct DeadLettersBody: APIBody {
         /// How often the message was leased.
         package var attempts: Int
         package var message: MessageBody
+        /// True if the payload is left out, because the message has failed its check.
+        package var damaged: Bool?
 
         package init(number: UInt64, consumer: String, attempts: Int, message: MessageBody) {
             self.number = number

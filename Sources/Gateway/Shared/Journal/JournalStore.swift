@@ -69,6 +69,8 @@ package final class JournalStore: Sendable {
 
     deinit { close {} }
 
+    package var damage: DamagedMessages { queue.damage }
+
     /// What the journal has done and contains, after the last transaction.
     package var statistics: JournalStatistics {
         var statistics = queue.statistics.withLock { $0 }
@@ -254,6 +256,7 @@ struct JournalTransaction {
     var state: JournalState
     /// Bytes of messages that the disk still takes, besides those that the transaction receives.
     var diskRoom: Int = .max
+    var damage: DamagedMessages?
 
     /// The journal's time.
     var now: Int64 { state.clock.time }

@@ -133,7 +133,8 @@ final class Writer {
                 limits: limits,
                 run: run,
                 state: state,
-                diskRoom: diskRoom
+                diskRoom: diskRoom,
+                damage: queue.damage
             )
             var completions: [QueuedOperation.Completion] = []
             completions.reserveCapacity(batch.count)
@@ -261,6 +262,7 @@ final class JournalQueue: Sendable {
     private let state = Mutex(State())
     let statistics = Mutex(JournalStatistics())
     let backups = BackupSlot()
+    let damage = DamagedMessages()
 
     init(limits: JournalLimits) { self.limits = limits }
 

@@ -80,7 +80,8 @@ struct DeadLettersCommand: NodeCommand {
         return [
             "\(letter.number)", "\(letter.consumer)", "\(letter.attempts)", "\(message.seq)",
             Table.Cell(time: message.receivedAt), "\(message.from ?? "")", "\(message.bytes)",
-            "\(MessageTable.summary(of: message))",
+            letter.damaged == true
+                ? Table.Cell("(damaged)", colour: .red) : "\(MessageTable.summary(of: message))",
         ]
     }
 }
@@ -139,8 +140,9 @@ struct RetryCommand: ClientCommand {
         abstract: "Gives a consumer its dead letters back, with all attempts.",
         discussion: """
             They count as LEASED until a worker has done them; no other consumer gets them. A \
-            letter stays if the inbox has no room, or if the consumer was deleted or has other \
-            topics now. The exit code is 2 if some stay, and 1 if none was given back.
+            letter stays if it is damaged, if the inbox has no room, or if the consumer was \
+            deleted or has other topics now. The exit code is 2 if some stay, and 1 if none was \
+            given back.
 
             EXAMPLES
               pingctl consumers retry mailer
@@ -175,7 +177,8 @@ struct RetryCommand: ClientCommand {
         let reason =
             consumers?.contains { $0.name == name } == false
             ? "the consumer was deleted; start its worker, and try again"
-            : "the inbox is full, or the consumer has other topics now; see pingctl status"
+            : "the inbox is full, or the consumer has other topics now, or they are damaged; "
+                + "see pingctl status"
         session.console.complain("\(quantity(result.left, "dead letter")) left: \(reason)")
         return result.done > 0 ? .partly : .no
     }

@@ -113,6 +113,10 @@ final class DeadLetterSource: WorkSource {
         let topics: [String] = consumer.options.consumer.topic
         guard topics.isEmpty || topics.contains(letter.message.topic ?? "") else { return [] }
         hasFoundLetter = true
+        guard letter.damaged != true else {
+            consumer.complain(["dead letter \(letter.number) is damaged, and is left out"])
+            return []
+        }
         let item: Item = (letter.number, letter.message, letter.attempts + 1)
         return [try consumer.work(item, item.message, attempt: item.attempt)]
     }

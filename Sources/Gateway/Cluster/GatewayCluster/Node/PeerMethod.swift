@@ -12,6 +12,7 @@ import ServiceRouting
 package enum PeerMethod: String, CaseIterable {
     case deliver = "pingd.deliver"
     case deliverNext = "pingd.deliver-next"
+    case deliverChecked = "pingd.deliver-checked"
     case event = "pingd.event"
     case query = "pingd.query"
     case proxy = "pingd.proxy"
@@ -45,7 +46,7 @@ package enum PeerMethod: String, CaseIterable {
 
     package var rules: Rules {
         switch self {
-        case .deliver, .deliverNext, .event:
+        case .deliver, .deliverNext, .deliverChecked, .event:
             Rules(bodyLimit: 2 << 20, replyLimit: 1_024)
         // The body has a payload of 1 MiB, a name of 255 bytes, and the name's length.
         case .query: Rules(bodyLimit: 1 << 20 + 256, replyLimit: 1 << 20)

@@ -72,6 +72,7 @@ struct JournalUsage: Sendable {
     /// Why messages cannot be stored.
     var trouble: String?
     var deadLetters: Int = 0
+    var damaged: Int = 0
     var consumers: [ConsumerStatus] = []
     var stuck: [StuckConsumer] = []
     /// The messages of the inbox that wait for a reader.
@@ -91,6 +92,7 @@ struct JournalUsage: Sendable {
         facts.isComplete = isComplete
         facts.backlog = backlog.messages
         facts.deadLetters = deadLetters
+        facts.damaged = damaged
         facts.discardsAbandoned = limits.discardsAbandoned
         facts.isNearlyFull = limits.isNearlyFull(with: backlog)
         facts.consumers = consumers.map { consumer in

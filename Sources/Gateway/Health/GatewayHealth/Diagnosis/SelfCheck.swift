@@ -216,6 +216,7 @@ struct SelfCheck: Sendable {
         var stored = JournalUsage()
         stored.limits = journal.limits
         stored.deadLetters = journal.statistics.deadLetters
+        stored.damaged = journal.damage.recent
         guard let trouble = await Self.answer({ probe.ask(feed, $0) }) else {
             stored.isComplete = false
             if probe.waitingTime >= Self.hangTime { stored.trouble = "its disk does not respond" }

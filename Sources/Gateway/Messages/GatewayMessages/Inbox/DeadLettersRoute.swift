@@ -99,8 +99,13 @@ extension DeadLettersBody.Letter {
         self.init(
             number: letter.number,
             consumer: letter.consumer,
-            attempts: letter.attempts,
-            message: MessageBody(InboxMessage(letter.message), sequence: letter.sequence)
+            attempts: max(1, letter.attempts),
+            message: MessageBody(
+                InboxMessage(letter.message),
+                sequence: letter.sequence,
+                withPayload: !letter.message.isDamaged
+            )
         )
+        damaged = letter.message.isDamaged ? true : nil
     }
 }

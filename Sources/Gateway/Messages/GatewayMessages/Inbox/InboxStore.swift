@@ -85,6 +85,19 @@ package final class InboxStore: Sendable {
             LanePosition(stored).map { (stored.peer, $0) }
         }
         state = Mutex(State(positions: Dictionary(lanes) { latest, _ in latest }))
+        journal.damage.whenFound { [weak self] in self?.report(damageAt: $0) }
+    }
+
+    private func report(damageAt place: DamagedMessages.Place) {
+        let facts: Logger.Metadata =
+            switch place {
+            case .inbox(let sequence): ["seq": "\(sequence)"]
+            case .deadLetter(let number): ["letter": "\(number)"]
+            case .outbox(let message, let recipient): ["id": "\(message)", "to": "\(recipient)"]
+            case .batch(let sender): ["from": "\(sender)"]
+            }
+        logger.warning("a message is damaged, and no reader gets it in that form", metadata: facts)
+        state.withLock { $0.whenTroubled }?()
     }
 
     /// Has `hook` receive the stored messages, in order and before their senders are acknowledged.

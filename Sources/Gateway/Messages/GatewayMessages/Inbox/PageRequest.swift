@@ -58,7 +58,10 @@ final class PageRequest: Sendable {
 
     /// The response with this page, whose messages then count as fetched.
     func response(_ page: InboxPage) -> Response {
-        if !query.isPeeking { feed.noteFetch(of: page.entries.map(\.sequence)) }
+        let numbers: [UInt64] = page.entries.map(\.sequence)
+        if !query.isPeeking {
+            feed.noteFetch(of: page.withheld.isEmpty ? numbers : (numbers + page.withheld).sorted())
+        }
         let payloads = page.entries.reduce(0) { $0 + $1.message.payload.count }
         var json = JSONWriter(capacity: 128 + 192 * page.entries.count + 3 * payloads)
         json.write(page)
@@ -137,11 +140,17 @@ struct InboxHistory: Sendable {
                     page.next = entry.sequence
                     break
                 }
+                guard !entry.message.isDamaged else {
+                    page.withheld.append(entry.sequence)
+                    page.gap = true
+                    continue
+                }
                 let message = InboxMessage(entry.message)
                 if let key = query.key, message.pingPong?.key != key { continue }
                 page.entries.append(InboxPage.Entry(sequence: entry.sequence, message: message))
             }
-            if query.key == nil || !page.entries.isEmpty || piece.entries.isEmpty { break }
+            let searchesOn: Bool = query.key != nil || !page.withheld.isEmpty
+            if !searchesOn || !page.entries.isEmpty || piece.entries.isEmpty { break }
         }
         return page
     }

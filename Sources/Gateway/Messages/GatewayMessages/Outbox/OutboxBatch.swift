@@ -3,6 +3,7 @@
 import Memberlist
 import Messaging
 import OutboxProtocol
+import Wire
 
 /// The body of a `pingd.deliver` call: messages from one member's outbox to another member
 /// (docs/internals/lane-protocol.md §8).
@@ -126,6 +127,34 @@ struct NextBatchHeader: Equatable, Sendable {
         for field in [previous.number, previous.token, token] {
             OutboxBatch.put(field, 8, to: &bytes)
         }
+        return bytes
+    }
+}
+
+/// The body of a `pingd.deliver-checked` call: that of one of the other two, under a checksum.
+struct CheckedBatch: Equatable, Sendable {
+    /// The error of a recipient that has stored nothing; the sender tries again, as after any.
+    static let refusal: String = "damaged"
+
+    let body: [UInt8]
+    /// Whether `body` is that of `pingd.deliver-next`.
+    let isNext: Bool
+
+    init(body: [UInt8], isNext: Bool) { (self.body, self.isNext) = (body, isNext) }
+
+    /// `nil` if the bytes fail their checksum.
+    init?(_ bytes: [UInt8]) {
+        var sum: ArraySlice<UInt8> = bytes.suffix(4)
+        let checked: ArraySlice<UInt8> = bytes.dropLast(4)
+        guard let kind = checked.last,
+            OutboxBatch.take(4, from: &sum) == UInt64(checked.withUnsafeBytes(Checksum.of))
+        else { return nil }
+        self.init(body: Array(checked.dropLast()), isNext: kind == 1)
+    }
+
+    var bytes: [UInt8] {
+        var bytes: [UInt8] = body + [isNext ? 1 : 0]
+        OutboxBatch.put(UInt64(Checksum.of(bytes)), 4, to: &bytes)
         return bytes
     }
 }

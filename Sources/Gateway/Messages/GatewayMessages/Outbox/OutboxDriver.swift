@@ -106,6 +106,12 @@ final class OutboxDriver: Sendable {
             method = .deliverNext
             body = NextBatchHeader(previous: previous, token: token).bytes + body
         }
+        // An earlier release lacks the method, and 0.1.0 would pass the call to its application.
+        let metadata: [UInt8] = (try? access.roster.member(named: call.recipient))?.metadata ?? []
+        if JobTag(inMetadata: metadata)?.release == .later {
+            body = CheckedBatch(body: body, isNext: method == .deliverNext).bytes
+            method = .deliverChecked
+        }
         let result: OutboxCallResult
         do throws(CallError) {
             let timeout = OutboxExchange.callTimeout
@@ -116,6 +122,9 @@ final class OutboxDriver: Sendable {
                 within: timeout
             )
             result = .confirmed(OutboxReply(reply))
+        } catch .unknownMethod where method == .deliverChecked {
+            // The member has gone back to an earlier release, and gossip will soon say so.
+            result = .failed
         } catch {
             let isAbsence: Bool =
                 switch error {
@@ -153,7 +162,7 @@ final class OutboxDriver: Sendable {
                 limit: limit,
                 payloadBytes: bytes
             )
-            return .messages(try await journal.perform(due))
+            return .messages(try await intactMessages(due))
         case .findNextAttempt:
             return .nextAttempt(in: try await journal.perform(.timeToNextAttempt(for: name)))
         case .sendAlone(let message): return .sentAlone(await sendAlone(message))
@@ -164,6 +173,22 @@ final class OutboxDriver: Sendable {
             try await journal.perform(.renewIdentity(from: number, random: random))
         }
         return .stored
+    }
+
+    /// Gives up the damaged messages of a page, and reads it again without them.
+    private func intactMessages(_ page: JournalOperation<[OutboxMessage]>)
+        async throws(JournalError) -> [OutboxMessage]
+    {
+        while true {
+            let messages: [OutboxMessage] = try await journal.perform(page)
+            let damaged: [OutboxMessage] = messages.filter(\.isDamaged)
+            guard !damaged.isEmpty else { return messages }
+            for copy in damaged {
+                journal.damage.note(.outbox(message: copy.message, recipient: copy.recipient))
+            }
+            let numbers = try await journal.perform(.complete(damaged.map(\.number), as: .damaged))
+            results.end(numbers, of: damaged, as: .damaged)
+        }
     }
 
     private func complete(_ messages: [OutboxMessage], _ completion: OutboxRequest.Completion)

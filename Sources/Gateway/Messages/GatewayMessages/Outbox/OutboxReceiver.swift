@@ -12,7 +12,7 @@ import Synchronization
 
 /// Puts the durable messages of other members into the inbox, each once.
 ///
-/// It answers `pingd.deliver` and `pingd.deliver-next`.
+/// It answers `pingd.deliver`, `pingd.deliver-next` and `pingd.deliver-checked`.
 package final class OutboxReceiver: NodeFeature {
     /// What the inbox has made of a batch.
     private struct Outcome {
@@ -59,6 +59,7 @@ package final class OutboxReceiver: NodeFeature {
     package func add(to methods: inout PeerMethods) {
         methods.on(.deliver, answer)
         methods.on(.deliverNext, answerNext)
+        methods.on(.deliverChecked, answerChecked)
     }
 
     package var readings: Readings { Readings(Self.metrics, of: isFull) }
@@ -86,6 +87,16 @@ package final class OutboxReceiver: NodeFeature {
             throw .failed(NextBatchHeader.refusal)
         }
         return try await accept(batch, of: request.caller, token: header.token, reply)
+    }
+
+    private func answerChecked(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError)
+        -> [UInt8]
+    {
+        guard let call = CheckedBatch(bytes) else {
+            feed.journal?.damage.note(.batch(from: request.caller))
+            throw .failed(CheckedBatch.refusal)
+        }
+        return try await call.isNext ? answerNext(call.body, request) : answer(call.body, request)
     }
 
     /// Stores a batch, and releases the call that waits for it.

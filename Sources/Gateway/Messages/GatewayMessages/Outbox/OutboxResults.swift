@@ -31,6 +31,7 @@ final class OutboxResults: Sendable {
                 .init("expired", named: .outboxExpired) { $0[.expired] ?? 0 },
                 .init("cancelled", named: "outbox-cancelled") { $0[.cancelled] ?? 0 },
                 .init("refused", named: "outbox-refused") { $0[.refused] ?? 0 },
+                .init("damaged", named: "outbox-damaged") { $0[.damaged] ?? 0 },
             ]
         )
     ]
@@ -48,8 +49,8 @@ final class OutboxResults: Sendable {
         count(numbers.count, as: status)
         // A request that is woken reads its response from the receipts, so they come first.
         defer { waits.complete(numbers, as: status) }
-        // The messages of a batch have receipts only if they expire, or they would fill the log.
-        let singles = messages.filter { !MessageID.isOfLine($0.message) }
+        // The messages of a batch have receipts only if they fail, or they would fill the log.
+        let singles = messages.filter { status == .damaged || !MessageID.isOfLine($0.message) }
         let completed = singles.isEmpty ? [] : Set(numbers)
         for message in singles where completed.contains(message.number) {
             // The tracker does not know a message that was posted before a restart.

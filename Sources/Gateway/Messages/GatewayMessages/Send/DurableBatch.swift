@@ -96,7 +96,7 @@ struct DurableBatch: Sendable {
                     if let relay = relays[name] { detours[name] = relay }
                 case .sent: body.sent += 1
                 case .waiting where !listsPending: body.pending += 1
-                case .waiting, .expired, .failed, .cancelled, .refused:
+                case .waiting, .expired, .failed, .cancelled, .refused, .damaged:
                     if status == .waiting { body.pending += 1 } else { body.failed += 1 }
                     let copy = SentCopy.durable(
                         status,

@@ -133,6 +133,8 @@ enum SentCopy: Equatable, Sendable {
         case .durable(.expired, _, _, _, _):
             ("expired", "the time for this message ended before the member had confirmed it")
         case .durable(.failed, _, _, _, _): ("given-up", "the message was abandoned")
+        case .durable(.damaged, _, _, _, _):
+            ("given-up", "the message was damaged on the sender's disk")
         case .durable(.cancelled, _, _, _, _):
             ("given-up", "the message was cancelled before the member had confirmed it")
         case .durable(.refused, _, _, _, _):

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Messages that a consumer has had too often without acknowledging them.
+/// Messages that a consumer has had too often without acknowledging them, or that are damaged.
 ///
 /// A lease turns them into dead letters, and only an operator ends one: by a retry or a discard.
 extension JournalOperation {
@@ -40,7 +40,8 @@ extension JournalOperation {
 
     /// Gives the first dead letters of a selection back to their consumer, with all attempts.
     ///
-    /// A letter stays if the inbox has no room, or if its consumer is gone or has other topics.
+    /// A letter stays if it is damaged, the inbox has no room, or its consumer is gone or has other
+    /// topics.
     package static func retry(_ selection: DeadLetterSelection) -> Self
     where Answer == DeadLetterProgress {
         .writing { journal throws(StorageFailure) in
@@ -92,6 +93,10 @@ extension JournalTransaction {
     /// The letters of one step; a step must fit into the reserve of a full disk.
     private static let step = Amount(messages: 1_000, bytes: 1 << 20)
 
+    /// In the column `checksum`: the letter is of format 7 or earlier; it was damaged in the inbox.
+    private static let missingSum: Int64 = -1
+    private static let damagedSum: Int64 = -2
+
     /// Stores a copy of a message that a consumer has had `attempts` times, if there is room.
     mutating func addDeadLetter(
         _ entry: JournalPage.Entry,
@@ -113,18 +118,23 @@ extension JournalTransaction {
             """
             INSERT INTO dead_letter
             (number, size, consumer, sequence, attempts, received, sender, carrier, payload,
-                topic)
-            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+                topic, checksum)
+            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
             """,
             [
                 .number(state.deadLetterNext), .count(copy.bytes), .name(consumer),
                 .number(sequence), .count(attempts),
-            ] + message.values + [.name(message.topic)]
+            ] + message.values + [.name(message.topic), .integer(Self.checksum(of: message))]
         )
         state.deadLetterNext += 1
         state.deadLetters += copy
         diskRoom -= copy.bytes
         return .deadLetter
+    }
+
+    private static func checksum(of message: JournalMessage) -> Int64 {
+        message.isDamaged
+            ? damagedSum : Int64(MessageChecksum(originOf: message).of(message.payload))
     }
 
     fileprivate func deadLetters(of consumer: String?, from first: UInt64, _ size: Amount)
@@ -136,7 +146,8 @@ extension JournalTransaction {
         let number = StoredValue.number(min(first, UInt64(Int64.max)))
         try connection.each(
             """
-            SELECT number, consumer, sequence, attempts, received, sender, carrier, payload, topic
+            SELECT number, consumer, sequence, attempts, received, sender, carrier, payload, topic,
+                checksum
             FROM dead_letter WHERE number >= ? \(consumer == nil ? "" : "AND consumer = ?")
             ORDER BY number
             """,
@@ -144,6 +155,11 @@ extension JournalTransaction {
         ) { row throws(StorageFailure) in
             var message = try JournalMessage(row, from: 4)
             message.topic = try row.optionalName(8)
+            let sum: Int64 = try row.integer(9)
+            if sum != Self.missingSum, sum != Self.checksum(of: message) {
+                message.markDamaged()
+                if sum != Self.damagedSum { damage?.note(.deadLetter(number: try row.number(0))) }
+            }
             letters.append(
                 DeadLetter(
                     number: try row.number(0),
@@ -182,7 +198,7 @@ extension JournalTransaction {
     ///
     /// The message keeps its number, which other consumers have passed. So only this one gets it.
     fileprivate mutating func giveBack(_ letter: DeadLetter) throws(StorageFailure) -> Bool {
-        guard let index = index(ofConsumer: letter.consumer),
+        guard !letter.message.isDamaged, let index = index(ofConsumer: letter.consumer),
             state.consumers[index].wants(letter.message.topic)
         else { return false }
         let numbers = letter.sequence...letter.sequence

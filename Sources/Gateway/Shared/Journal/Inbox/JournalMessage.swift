@@ -12,6 +12,8 @@ package struct JournalMessage: Equatable, Sendable {
     package var payload: [UInt8]
     /// Whether the message is owed to no reader; a durable one is never stored as transient.
     package var isTransient: Bool
+    /// Whether the message has failed its checksum; it then has no payload, and no reader gets it.
+    package private(set) var isDamaged: Bool = false
 
     package init(
         receivedAtUnixMilliseconds: Int64,
@@ -27,6 +29,11 @@ package struct JournalMessage: Equatable, Sendable {
         self.topic = topic
         self.payload = payload
         self.isTransient = isTransient
+    }
+
+    mutating func markDamaged() {
+        isDamaged = true
+        payload = []
     }
 
     /// Bytes that the message counts for: its fields and 64 for the row.

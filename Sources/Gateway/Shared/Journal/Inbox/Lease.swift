@@ -100,7 +100,7 @@ package struct Lease: Equatable, Sendable {
     package var entries: [Entry] = []
     /// Messages that the inbox deleted before the consumer acknowledged them.
     package var lost: UInt64 = 0
-    /// Messages that became dead letters, because they had been leased too often.
+    /// Messages that became dead letters, because they had been leased too often or are damaged.
     package var dead: Int = 0
     /// Messages of the inbox that were not leased to this consumer yet.
     package var behind: UInt64 = 0
@@ -163,7 +163,7 @@ private struct Leasing {
         for range in ranges { try journal.addLease(range, to: index) }
         for numbers in exhausted { try journal.review(numbers) }
         for numbers in fetched { try journal.noteFetch(of: numbers) }
-        if ranges.count > fetched.count {
+        if ranges.count > fetched.count || !exhausted.isEmpty {
             lease.entries.sort { $0.sequence < $1.sequence }
         }
         journal.state.consumers[index].idleSince = journal.now
@@ -212,30 +212,43 @@ private struct Leasing {
             let size = isDead ? Amount(messages: Self.deadAtOnce, bytes: 8 << 20) : room
             let (entries, numbers) = try journal.messages(of: range, size)
             _ = try journal.removeLeases(within: numbers, of: index)
-            lose(numbers.count - entries.count, of: range, in: &journal)
+            lose(numbers.count - entries.count, areTransient: range.areTransient, in: &journal)
             if isDead {
-                try giveUp(entries, of: range, in: &journal)
+                try giveUp(entries, after: range.attempt, in: &journal)
                 exhausted.append(numbers)
                 exhaustedCount += numbers.count
             } else {
                 ranges += add(entries, attempt: range.attempt + 1)
+                try giveUpDamaged(among: entries, after: range.attempt, in: &journal)
             }
         }
     }
 
-    /// Turns messages of a range into dead letters.
+    private mutating func giveUpDamaged(
+        among entries: [JournalPage.Entry],
+        after attempts: Int,
+        in journal: inout JournalTransaction
+    ) throws(StorageFailure) {
+        let damaged: [JournalPage.Entry] = entries.filter(\.message.isDamaged)
+        guard !damaged.isEmpty else { return }
+        try giveUp(damaged, after: attempts, in: &journal)
+        exhausted += damaged.map(\.sequence).runs
+        exhaustedCount += damaged.count
+    }
+
+    /// Turns messages into dead letters.
     private mutating func giveUp(
         _ entries: [JournalPage.Entry],
-        of range: LeasedRange,
+        after attempts: Int,
         in journal: inout JournalTransaction
     ) throws(StorageFailure) {
         let name = journal.state.consumers[index].name
         var postponed: [Lease.Entry] = []
         for entry in entries {
-            switch try journal.addDeadLetter(entry, of: name, attempts: range.attempt) {
+            switch try journal.addDeadLetter(entry, of: name, attempts: attempts) {
             case .deadLetter: lease.dead += 1
-            case .lost: lose(1, of: range, in: &journal)
-            case .postponed: postponed.append(Lease.Entry(entry, attempt: range.attempt))
+            case .lost: lose(1, areTransient: entry.message.isTransient, in: &journal)
+            case .postponed: postponed.append(Lease.Entry(entry, attempt: attempts))
             }
         }
         let later = journal.state.clock.after(Self.postponement)
@@ -244,19 +257,29 @@ private struct Leasing {
 
     private mutating func lose(
         _ count: Int,
-        of range: LeasedRange,
+        areTransient: Bool,
         in journal: inout JournalTransaction
     ) {
         lease.lost += UInt64(count)
-        if !range.areTransient { journal.state.consumers[index].lose(count, at: journal.now) }
+        if !areTransient { journal.state.consumers[index].lose(count, at: journal.now) }
     }
 
     /// Leases messages that the consumer has not had yet.
     private mutating func leaseNew(in journal: inout JournalTransaction) throws(StorageFailure) {
+        // An empty lease would say that no message waits.
+        while try leasePage(in: &journal) > 0, lease.entries.isEmpty,
+            exhaustedCount < Self.deadAtOnce
+        {}
+    }
+
+    /// Returns how many messages of the page are damaged.
+    private mutating func leasePage(in journal: inout JournalTransaction) throws(StorageFailure)
+        -> Int
+    {
         let consumer = journal.state.consumers[index]
         let held = ranges.reduce(consumer.leases) { $0 + $1.numbers.count }
         let count = min(room.messages, journal.limits.leasesPerConsumer - held)
-        guard !isFull, count > 0 else { return }
+        guard !isFull, count > 0 else { return 0 }
         let page = try journal.page(
             from: consumer.next,
             Amount(messages: count, bytes: room.bytes),
@@ -273,13 +296,20 @@ private struct Leasing {
             }
         }
         journal.state.consumers[index].next = page.next
+        let damaged: [UInt64] = page.entries.filter(\.message.isDamaged).map(\.sequence)
+        guard !damaged.isEmpty else { return 0 }
+        journal.state.consumers[index].waiting -= damaged.count
+        fetched = (fetched + damaged.runs).sorted { $0.lowerBound < $1.lowerBound }
+        try giveUpDamaged(among: page.entries, after: 0, in: &journal)
+        return damaged.count
     }
 
-    /// Adds messages to the lease, and returns their ranges.
+    /// Adds the messages that are intact to the lease, and returns their ranges.
     private mutating func add(_ entries: [JournalPage.Entry], attempt: Int) -> [LeasedRange] {
-        let leased = entries.map { Lease.Entry($0, attempt: attempt) }
+        var leased = entries.map { Lease.Entry($0, attempt: attempt) }
+        leased.removeAll(where: \.message.isDamaged)
         let bytes = entries.reduce(0) { $0 + $1.message.payload.count }
-        room -= Amount(messages: entries.count, bytes: bytes)
+        room -= Amount(messages: leased.count, bytes: bytes)
         if lease.entries.isEmpty { lease.entries = leased } else { lease.entries += leased }
         return LeasedRange.ranges(of: leased, ends: ends)
     }

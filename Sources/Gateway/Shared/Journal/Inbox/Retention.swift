@@ -268,6 +268,8 @@ extension JournalTransaction {
                 gone += Amount(messages: 1, bytes: entry.message.size)
                 return excess.exceeds(gone)
             }
+            // A damaged message has lost the size of its payload.
+            if gone.messages == segment.count { gone = segment.amount }
         }
         var rest = segment
         rest.first += UInt64(gone.messages)

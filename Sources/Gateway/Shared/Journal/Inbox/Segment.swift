@@ -95,12 +95,17 @@ struct NewSegment {
     private(set) var amount: Amount
     /// Each payload after its length (2 bytes, big-endian); empty while there is only `head`.
     private var packed: [UInt8] = []
+    /// Four bytes for each message, big-endian.
+    private(set) var checksums: [UInt8] = []
+    private let checksum: MessageChecksum
 
     init(_ message: JournalMessage, as number: UInt64, isDurable: Bool) {
         head = message
         first = number
         self.isDurable = isDurable
         amount = Amount(messages: 1, bytes: message.size)
+        checksum = MessageChecksum(originOf: message)
+        addChecksum(of: message.payload)
     }
 
     var last: UInt64 { first + UInt64(amount.messages) - 1 }
@@ -116,8 +121,13 @@ struct NewSegment {
         else { return false }
         if packed.isEmpty { pack(head.payload) }
         pack(message.payload)
+        addChecksum(of: message.payload)
         amount += Amount(messages: 1, bytes: message.size)
         return true
+    }
+
+    private mutating func addChecksum(of payload: [UInt8]) {
+        withUnsafeBytes(of: checksum.of(payload).bigEndian) { checksums += $0 }
     }
 
     private mutating func pack(_ payload: [UInt8]) {
@@ -143,13 +153,14 @@ extension JournalTransaction {
     func insert(_ segment: Segment, with new: NewSegment) throws(StorageFailure) {
         try connection.run(
             """
-            INSERT INTO inbox (sequence, size, received, sender, carrier, payload, count)
-            VALUES (?, ?, ?, ?, ?, ?, ?)
+            INSERT INTO inbox (sequence, size, received, sender, carrier, payload, count, checksums)
+            VALUES (?, ?, ?, ?, ?, ?, ?, ?)
             """,
             [
                 .number(segment.last), .count(segment.size),
                 .integer(new.head.receivedAtUnixMilliseconds), .name(new.head.sender),
                 .name(new.head.carrier), .bytes(new.payloads), .count(segment.count),
+                .bytes(new.checksums),
             ]
         )
         try connection.run(
@@ -210,10 +221,13 @@ extension JournalTransaction {
     ) throws(StorageFailure) {
         var isFound = false
         try connection.scan(
-            "SELECT received, sender, carrier, payload, count FROM inbox WHERE sequence = ?",
+            """
+            SELECT received, sender, carrier, payload, count, checksums FROM inbox
+            WHERE sequence = ?
+            """,
             [.number(segment.last)]
         ) { row throws(StorageFailure) in
-            var message = JournalMessage(
+            let origin = JournalMessage(
                 receivedAtUnixMilliseconds: try row.integer(0),
                 sender: try row.optionalName(1),
                 carrier: try row.name(2),
@@ -225,10 +239,19 @@ extension JournalTransaction {
             guard count >= segment.count, count <= segment.last else { return false }
             isFound = true
             var rest = try row.blob(3)[...]
+            var sums = try row.blob(5)[...]
+            let checksum: MessageChecksum? = sums.isEmpty ? nil : MessageChecksum(originOf: origin)
             for number in segment.last - UInt64(count - 1)...segment.last {
-                let payload = count == 1 ? rest : try Self.unpack(from: &rest)
+                let payload = count == 1 ? rest : Self.unpack(from: &rest)
+                let sum: UInt32 = sums.prefix(4).reduce(0) { $0 << 8 | UInt32($1) }
+                sums = sums.dropFirst(4)
                 guard number >= first else { continue }
-                message.payload = Array(UnsafeBufferPointer(rebasing: payload))
+                var message: JournalMessage = origin
+                if let payload { message.payload = Array(UnsafeBufferPointer(rebasing: payload)) }
+                if payload == nil || checksum?.of(message.payload) ?? sum != sum {
+                    message.markDamaged()
+                    damage?.note(.inbox(sequence: number))
+                }
                 guard body(JournalPage.Entry(sequence: number, message: message)) else { break }
             }
             return false
@@ -236,14 +259,15 @@ extension JournalTransaction {
         guard isFound else { throw .malformed("a segment of the inbox has no messages") }
     }
 
+    /// `nil` if a length is damaged, also for all later payloads.
     private static func unpack(
         from bytes: inout Slice<UnsafeBufferPointer<UInt8>>
-    ) throws(StorageFailure) -> Slice<UnsafeBufferPointer<UInt8>> {
+    ) -> Slice<UnsafeBufferPointer<UInt8>>? {
         let start = bytes.startIndex + 2
         guard start <= bytes.endIndex,
             case let end = start + Int(bytes[start - 2]) << 8 + Int(bytes[start - 1]),
             end <= bytes.endIndex
-        else { throw .malformed("a segment of the inbox ends too early") }
+        else { return nil }
         defer { bytes = bytes[end...] }
         return bytes[start..<end]
     }

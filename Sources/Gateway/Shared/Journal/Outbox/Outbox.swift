@@ -62,7 +62,7 @@ extension JournalOperation {
             guard limit > 0, room > 0 else { return [] }
             try journal.connection.scan(
                 """
-                SELECT number, attempts, due, ends, payload, message, topic FROM outbox
+                SELECT number, attempts, due, ends, payload, message, topic, checksum FROM outbox
                 WHERE recipient = ? AND fate = 0 AND number > ? ORDER BY number
                 """,
                 [.name(recipient), .number(previous)]
@@ -74,18 +74,20 @@ extension JournalOperation {
                 let payload = try row.bytes(4)
                 if messages.isEmpty { (identity, end) = try journal.identity(of: number) }
                 guard number < end else { return false }
-                messages.append(
-                    OutboxMessage(
-                        identity: identity,
-                        number: number,
-                        recipient: recipient,
-                        message: try row.name(5),
-                        attempts: try row.count(1),
-                        topic: try row.optionalName(6),
-                        payload: payload
-                    )
+                var message = OutboxMessage(
+                    identity: identity,
+                    number: number,
+                    recipient: recipient,
+                    message: try row.name(5),
+                    attempts: try row.count(1),
+                    topic: try row.optionalName(6),
+                    payload: payload
                 )
-                room -= payload.count + (messages[messages.count - 1].topic?.utf8.count ?? 0)
+                if let sum = UInt32(exactly: try row.integer(7)) {
+                    message.isDamaged = MessageChecksum(topic: message.topic).of(payload) != sum
+                }
+                messages.append(message)
+                room -= payload.count + (message.topic?.utf8.count ?? 0)
                 return messages.count < limit && room > 0
             }
             return messages
@@ -206,9 +208,9 @@ extension JournalTransaction {
         into: "outbox",
         columns: """
             number, size, recipient, message, ends, attempts, due, fate, bytes, payload, topic, \
-            posted, choice
+            posted, choice, checksum
             """,
-        row: "(?, ?, ?, ?, ?, 0, ?, 0, ?, ?, ?, ?, ?)"
+        row: "(?, ?, ?, ?, ?, 0, ?, 0, ?, ?, ?, ?, ?, ?)"
     )
 
     /// Inserts a row for each copy, with the next numbers.
@@ -240,6 +242,7 @@ extension JournalTransaction {
             parameters.add(name: post.topic)
             parameters.add(integer: now)
             parameters.add(name: post.following)
+            parameters.add(integer: Int64(post.checksum))
             number += 1
         }
         state.outboxNext = number

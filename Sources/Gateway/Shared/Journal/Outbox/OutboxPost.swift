@@ -10,6 +10,7 @@ package struct OutboxPost: Equatable, Sendable {
     package let ttl: Duration
     /// How the recipient was chosen, if the message may get another one (`FollowingMessage`).
     package let following: String?
+    let checksum: UInt32
 
     package init(
         _ payload: [UInt8],
@@ -25,6 +26,7 @@ package struct OutboxPost: Equatable, Sendable {
         self.recipients = recipients
         self.message = message
         self.ttl = ttl
+        checksum = MessageChecksum(topic: topic).of(payload)
     }
 
     /// Bytes that a copy counts for: its fields and 64 for the row.
@@ -86,4 +88,6 @@ package enum OutboxStatus: Int, Sendable {
     case cancelled = 5
     /// Its recipient was away, and had a full share of the outbox.
     case refused = 6
+    /// It has failed its checksum.
+    case damaged = 7
 }

@@ -236,6 +236,12 @@ enum Schema {
         """ + JobRow.tables,
         // Gives jobs checksums, attributes and histories, and queues settings.
         JobRow.contentColumns,
+        // Gives messages checksums, which earlier ones lack. Records of jobs get further fields.
+        """
+        ALTER TABLE inbox ADD COLUMN checksums BLOB NOT NULL DEFAULT x'';
+        ALTER TABLE dead_letter ADD COLUMN checksum INTEGER NOT NULL DEFAULT -1;
+        ALTER TABLE outbox ADD COLUMN checksum INTEGER NOT NULL DEFAULT -1;
+        """,
     ]
 
     /// Brings the tables to this program's version, in the caller's transaction.
