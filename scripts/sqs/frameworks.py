@@ -12,7 +12,7 @@ from pathlib import Path
 
 from celery import Celery
 
-from nodes import TOKEN, TOOLS, Site, expect, wait_for
+from nodes import TOKEN, TOOLS, Site, client, expect, wait_for
 
 # The node whose name makes it the first holder of the queue "celery".
 NEWCOMER = 7
@@ -33,11 +33,70 @@ def dramatiq(site: Site) -> None:
     expect(runs(site, "dramatiq").total(), 50, "runs")
 
 
-def celery_beside_a_restart(site: Site) -> None:
-    """The worker of the recipe, with the lines that let it outlast its node."""
+def write_recipe(site: Site, addition: str = "") -> None:
     page = (Path(__file__).parents[2] / "docs/recipes/celery.md").read_text()
     parts = re.findall(r"tasks.py <<'END'\n(.*?)^END", page, re.DOTALL | re.MULTILINE)
-    (site.folder / "tasks.py").write_text("".join(parts))
+    (site.folder / "tasks.py").write_text("".join(parts) + addition)
+
+
+def celery_through_a_rolling_restart(site: Site, timeout: int) -> None:
+    """Each task of a backlog takes half of the visibility timeout, and none may run twice."""
+    write_recipe(site, f"""
+import time
+app.conf.broker_transport_options["visibility_timeout"] = {timeout}
+app.conf.task_default_queue = "rolling"
+
+@app.task
+def slow(number):
+    with open("rolling", "a") as file:
+        file.write(f"{{number}}\\n")
+    time.sleep({timeout / 2})
+""")
+
+    def brokers(first: int) -> str:
+        return ";".join(site.url(number).replace("http://", f"sqs://any:{TOKEN}@")
+                        for number in (first, first % 3 + 1))
+
+    def restart(number: int) -> None:
+        site.end(f"n{number}", signal.SIGTERM)
+        site.start(number)
+        site.wait_for_members(1, 2, 3)
+
+    # An operator's setting comes first. The sender's own node is down, and later its fallback.
+    site.api(1, "/queues/rolling/settings", {"attempts": 10}, "PATCH")
+    site.end("n1", signal.SIGTERM)
+    site.run("sender", sys.executable, "-c",
+             "import os, time, tasks\n"
+             "for number in range(18):\n"
+             "    while number == 9 and not os.path.exists('go-on'): time.sleep(0.1)\n"
+             "    tasks.slow.delay(number)", CELERY_BROKER_URL=brokers(1))
+    wait_for("the first tasks", lambda: site.api(3, "/queues/rolling")["waiting"] == 9)
+    site.start(1)
+    site.wait_for_members(1, 2, 3)
+    site.end("n2", signal.SIGTERM)
+    (site.folder / "go-on").touch()
+    expect(site.processes.pop("sender").wait(), 0, "the exit code of the sender")
+    site.start(2)
+    site.wait_for_members(1, 2, 3)
+    lease = client(site.url(1)).get_queue_attributes(
+        QueueUrl=f"{site.url(1)}/000000000000/rolling", AttributeNames=["VisibilityTimeout"])
+    expect(lease["Attributes"], {"VisibilityTimeout": str(timeout)}, "the lease")
+    for number in (1, 2, 3):
+        site.run(f"slow{number}", TOOLS / "celery", "--app", "tasks", "worker", "--concurrency",
+                 "2", CELERY_BROKER_URL=brokers(number), C_FORCE_ROOT="1")
+    for number in (1, 2, 3):
+        wait_for("further tasks", lambda least=4 * number: len(runs(site, "rolling")) > least,
+                 60 + 2 * timeout)
+        restart(number)
+    wait_for("all tasks", lambda: site.api(1, "/queues/rolling")["bytes"] == 0, 60 + 4 * timeout)
+    expect(runs(site, "rolling"), Counter(map(str, range(18))), "the runs of each task")
+    for number in (1, 2, 3):
+        site.end(f"slow{number}")
+
+
+def celery_beside_a_restart(site: Site) -> None:
+    """The worker of the recipe, with the lines that let it outlast its node."""
+    write_recipe(site)
     broker = site.url(1).replace("http://", f"sqs://any:{TOKEN}@")
     site.api(1, "/queues/recipe/settings", {"lease": "30s"}, "PATCH")
     site.run("recipe", TOOLS / "celery", "--app", "tasks", "worker", "--concurrency", "1",

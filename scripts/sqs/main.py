@@ -30,6 +30,7 @@ def scenarios(site: Site, options: argparse.Namespace) -> dict[str, Callable[[],
         "moto": partial(compare, site, range(options.seed, options.seed + options.sequences)),
         "dramatiq": partial(frameworks.dramatiq, site),
         "restart": partial(frameworks.celery_beside_a_restart, site),
+        "rolling": partial(frameworks.celery_through_a_rolling_restart, site, options.timeout),
         "celery": run_celery,
     }
 
@@ -40,6 +41,7 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=random.randrange(10 ** 9))
     parser.add_argument("--tasks", type=int, default=200)
     parser.add_argument("--sequences", type=int, default=5)
+    parser.add_argument("--timeout", type=int, default=24)
     parser.add_argument("--only", action="append")
     parser.add_argument("--upgrade-from", type=Path)
     options = parser.parse_args()

@@ -9,14 +9,15 @@ import os
 import sys
 import time
 
-from tasks import app
+from celery import signals
+from tasks import app, outlast_restarts
 
 # So long that a worker nearly always has a task when its node stops.
 TASK_SECONDS = 0.6
 
 app.conf.task_default_queue = os.environ["QUEUE"]
 # Under the packaged unit, Celery must do without the recipe's further retries.
-app.conf.broker_transport_options.pop("client-config", None)
+signals.worker_init.disconnect(outlast_restarts)
 # A task whose deletion has failed comes back within the campaign.
 app.conf.broker_transport_options["visibility_timeout"] = 30
 
