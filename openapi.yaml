@@ -2058,7 +2058,7 @@ paths:
       operationId: purgeQueue
       summary: Delete the jobs of a queue
       description: >-
-        Dead letters and settings stay, and so do jobs that are added after the `cutoff`. A holder that is away
+        Dead letters, damaged jobs and settings stay, and so do jobs that are added after the `cutoff`. A holder that is away
         deletes its copies on its return. It needs the permission `operate`, which a token for a queue
         does not give.
       tags: [queues]

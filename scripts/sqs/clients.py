@@ -226,5 +226,34 @@ def polls_without_holders(site: Site) -> None:
     site.wait_for_members(1, 2, 3)
 
 
+def start_without_holders(site: Site) -> None:
+    """What a framework calls before its first send works wherever that send does."""
+    holders = [int(name[1:]) for name in site.api(1, "/queues/orphan")["holders"]]
+    number = 6 - sum(holders)
+    sqs = client(site.url(number))
+    for holder in holders:
+        site.end(f"n{holder}", signal.SIGTERM)
+    url = f"{site.url(number)}/000000000000/orphan"
+    responses = [
+        sqs.list_queues(), sqs.get_queue_url(QueueName="orphan"),
+        sqs.create_queue(QueueName="orphan", Attributes={"MaximumMessageSize": "262144"}),
+        sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])]
+    facts = [response["ResponseMetadata"] for response in responses]
+    expect(["pingd-incomplete" in each["HTTPHeaders"] for each in facts[1:]], [True] * 3, "doubts")
+    expect(len({uuid.UUID(each["RequestId"]) for each in facts}), 4, "different request ids")
+    expect(error_of(sqs.send_message, QueueUrl=url, MessageBody="x"), None, "the send")
+    for holder in holders:
+        site.start(holder)
+    site.wait_for_members(1, 2, 3)
+
+
+def behind_a_proxy(site: Site) -> None:
+    sqs = client(site.url(1))
+    sqs.meta.events.register(
+        "before-send", lambda request, **_: request.headers.update({"X-Forwarded-Proto": "https"}))
+    expect(sqs.create_queue(QueueName="proxied")["QueueUrl"],
+           site.url(1).replace("http", "https") + "/000000000000/proxied", "the URL")
+
+
 SCENARIOS = [both_protocols, visibility, repeated_send, limits, strangers_bodies, access,
-             command_line, over_tls, polls_without_holders]
+             command_line, over_tls, polls_without_holders, start_without_holders, behind_a_proxy]

@@ -211,7 +211,8 @@ import Testing
         let news = try node.ask(["consumers", "next", "m", "--wait", "60s"])
         #expect(news.status == 1)
         #expect(
-            news.errors == "pingctl: 1 message had too many attempts; see pingctl consumers "
+            news.errors == "pingctl: 1 message had too many attempts or a wrong checksum; "
+                + "see pingctl consumers "
                 + "dead\npingctl: no message for m\n"
         )
         let dead = try node.ask(["consumers", "dead"])

@@ -129,7 +129,7 @@ import Testing
 
     @Test(arguments: [
         (5, 20, 12, "messages 6 to 11 are no longer in the inbox"),
-        (5, 20, 6, "some messages after 5 are no longer in the inbox"),
+        (5, 20, 6, "some messages after 5 are no longer in the inbox, or are damaged"),
         (90, 20, 12, "there is no message 90 yet; the next one is 20"),
     ])
     func `what is missing is said`(

@@ -340,6 +340,26 @@ extension NodeProcess {
         #expect(try damaged.ask("GET /status").body.contains("jobs-damaged"))
     }
 
+    @Test(.longerWhenAsked)
+    func `a job that is damaged on both disks is listed once, also page by page`() throws {
+        let cluster = try Cluster(holders: 2)
+        let ids = try cluster.front.add(123_456_781...123_456_783, "?minCopies=2").ids
+        for node in cluster.nodes.values { try node.stop() }
+        let nodes = try cluster.nodes.map { name, node in
+            let file = URL(filePath: try #require(cluster.folders[name]) + "/journal.sqlite")
+            try Data(contentsOf: file).replacing(Data("12345678".utf8), with: Data("02345678".utf8))
+                .write(to: file)
+            return try node.restarted()
+        }
+        try eventually("both to find the damage") {
+            nodes.allSatisfy { (try? $0.queue())?.damaged == 6 }
+        }
+        let target = "GET /queues/q/jobs?state=damaged&limit=2"
+        let first: JobPageBody = try nodes[1].ask(target).decoded()
+        let second: JobPageBody = try nodes[1].ask("\(target)&after=\(first.after ?? "")").decoded()
+        #expect((first.jobs + second.jobs).map(\.id) == ids.sorted() && second.after == nil)
+    }
+
     @Test func `a node without jobs is drained without a wait`() throws {
         let cluster = try Cluster(holders: 2)
         let start = ContinuousClock.now

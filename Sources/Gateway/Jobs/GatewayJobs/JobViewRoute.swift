@@ -11,6 +11,8 @@ import Reactor
 
 /// `GET /queues/{name}/jobs` and `/jobs/{id}`: what those who debug a job need to see.
 struct JobViewRoute: Sendable {
+    private typealias Page = (jobs: [JobView], next: JobCursor?)
+
     private static let listed: [JobView.State] = [.waiting, .running, .delayed, .damaged]
 
     let client: QueueClient
@@ -59,7 +61,42 @@ struct JobViewRoute: Sendable {
         let limit = try request.query.jobLimit(standard: 100)
         let cursor: JobCursor? = try request.query.single("after").map(Self.cursor)
         var census = QueueCensus(of: queue, by: client)
-        // The pages go through the members in the order of their names.
+        let (clock, showsContent) = (JobClock(), showsContent(to: request))
+        let page: Page =
+            state == .damaged
+            ? try await Self.damaged(after: cursor, limit: limit, &census)
+            : try await Self.scheduled(state, after: cursor, limit: limit, &census)
+        var body = JobPageBody(queue: queue, notKnown: census.notKnown)
+        body.jobs = page.jobs.map { clock.body(of: $0, content: showsContent ? $0.content : nil) }
+        body.after = page.next.map { Base64.encodeForURL($0.bytes) }
+        return Response(json: body)
+    }
+
+    /// Each member lists its own damaged copies by their ids, so two may list one job.
+    private static func damaged(after cursor: JobCursor?, limit: Int, _ census: inout QueueCensus)
+        async throws(Problem) -> Page
+    {
+        let replies = try await census.askAll(
+            .list(.damaged, after: cursor?.position, limit: limit)
+        )
+        let all = Dictionary(replies.values.flatMap(\.jobs).map { ($0.job.id, $0) }) { one, _ in one
+        }
+        // Beyond the end of a full page, that member's copies are not known.
+        let end: Job.ID? = replies.values.compactMap(\.next?.id).min()
+        let known: [JobView] = all.values.filter { $0.job.id <= end ?? .max }
+        let jobs: [JobView] = Array(known.sorted { $0.job.id < $1.job.id }.prefix(limit))
+        let hasMore: Bool = end != nil || known.count > limit
+        let last: JobPosition? = hasMore ? jobs.last?.job.position : nil
+        return (jobs, last.map { JobCursor(member: "", position: $0) })
+    }
+
+    /// The pages go through the members in the order of their names.
+    private static func scheduled(
+        _ state: JobView.State,
+        after cursor: JobCursor?,
+        limit: Int,
+        _ census: inout QueueCensus
+    ) async throws(Problem) -> Page {
         let all: [String] = try census.members
         let members: [String] = all.filter { $0 >= cursor?.member ?? "" }
         let actions: [String: QueueRequest.Action] = all.reduce(into: [:]) { actions, member in
@@ -69,26 +106,20 @@ struct JobViewRoute: Sendable {
                 ? .list(state, after: position, limit: limit) : .probe(wasSilent: false)
         }
         let replies: [String: QueueReply] = await census.ask(ControlRound(actions))
-        var body = JobPageBody(queue: queue, notKnown: census.notKnown)
         let filled: [String] = members.filter {
             replies[$0].map { $0 != .jobs([], next: nil) } == true
         }
         guard let member = filled.first, case .jobs(let jobs, let next) = replies[member] else {
-            return Response(json: body)
+            return ([], nil)
         }
-        let (clock, showsContent) = (JobClock(), showsContent(to: request))
         // A primary that only seems gone to another member lists its jobs itself.
         let own: [JobView] = jobs.filter {
             $0.job.primary == member || replies[$0.job.primary] == nil
         }
-        body.jobs = (state == .damaged ? jobs : own).map {
-            clock.body(of: $0, content: showsContent ? $0.content : nil)
-        }
         let following: JobCursor? =
             next.map { JobCursor(member: member, position: $0) }
             ?? filled.dropFirst().first.map { JobCursor(member: $0, position: nil) }
-        body.after = following.map { Base64.encodeForURL($0.bytes) }
-        return Response(json: body)
+        return (own, following)
     }
 
     private static func state(in query: Query) throws(Problem) -> JobView.State {
@@ -165,4 +196,5 @@ extension JobContent {
 
 extension QueueReply {
     fileprivate var jobs: [JobView] { if case .jobs(let jobs, _) = self { jobs } else { [] } }
+    fileprivate var next: JobPosition? { if case .jobs(_, let next) = self { next } else { nil } }
 }

@@ -162,10 +162,11 @@ struct ConsumeCommand: TableCommand {
 
     /// A worker that lacks --queue would silently take the inbox's messages for its jobs.
     private static func warnOfQueue(called name: String, _ client: NodeClient, _ console: Console) {
+        // Only for a new consumer, since the node asks all members about a queue.
         guard QueueName.isValid(name),
-            (try? client.ask(QueueNames.path(name), for: QueueBody.self))?.body.exists == true,
             let known = try? client.ask("/consumers", for: ConsumersBody.self).body.consumers,
-            !known.contains(where: { $0.name == name })
+            !known.contains(where: { $0.name == name }),
+            (try? client.ask(QueueNames.path(name), for: QueueBody.self))?.body.exists == true
         else { return }
         console.complain(
             "this makes a consumer \(name), which takes the inbox's messages; for the jobs of the "
@@ -312,7 +313,10 @@ extension LeaseBody {
             )
         }
         if dead > 0 {
-            sentences.append("\(quantity(dead)) had too many attempts; see pingctl consumers dead")
+            sentences.append(
+                "\(quantity(dead)) had too many attempts or a wrong checksum; see pingctl "
+                    + "consumers dead"
+            )
         }
         return sentences
     }

@@ -251,7 +251,7 @@ final class InboxReader {
         if place &+ 1 < page.oldest {
             return "messages \(place + 1) to \(page.oldest - 1) are no longer in the inbox"
         }
-        return "some messages after \(place) are no longer in the inbox"
+        return "some messages after \(place) are no longer in the inbox, or are damaged"
     }
 }
 

@@ -31,7 +31,7 @@ struct CancelJobsCommand: QueueControlCommand {
     var doubt: String { "the jobs may still run" }
 
     func ask(_ queues: QueueAnswers, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        try choice.queue.steer(choice.ids, by: "cancel", noun: "job", queues, session) {
+        try choice.queue.steer(choice.ids, by: "cancel", noun: "unfinished job", queues, session) {
             "cancelled \(quantity($0, "job"))"
         }
     }
@@ -200,8 +200,8 @@ struct PurgeQueueCommand: QueueControlCommand {
             command of its own, it asks. Run by a script or another program, it goes on. Jobs that \
             are added before you answer are deleted too; later ones stay.
 
-            Dead letters and settings stay, and the commands of running jobs are not stopped. The \
-            exit code is 2 if a member that may have more jobs cannot be asked.
+            Dead letters, damaged jobs and settings stay, and the commands of running jobs are not \
+            stopped. The exit code is 2 if a member that may have more jobs cannot be asked.
 
             EXAMPLES
               pingctl queues purge orders --dry-run

@@ -6,7 +6,7 @@ import GatewayAPI
 /// `pingctl queues settings`: GET or PATCH /queues/{name}/settings.
 struct QueueSettingsCommand: QueueControlCommand {
     enum Name: String, CaseIterable, ExpressibleByArgument {
-        case lease, delay, ttl, attempts, backoff
+        case lease, delay, ttl, attempts, backoff, sqsWait
         case maxWait = "max-wait"
 
         /// The name in the API.
@@ -127,6 +127,7 @@ struct QueueSettingsCommand: QueueControlCommand {
         let duration: Duration?
         switch name {
         case .attempts: return attempts.map { "\($0)" }
+        case .sqsWait: return nil
         case .lease: duration = lease
         case .delay: duration = delay
         case .ttl: duration = ttl
@@ -204,11 +205,13 @@ extension QueueArgument {
     /// A queue may be paused before its first job, but more often its name is mistyped.
     fileprivate func warnIfUnknown(_ queues: QueueAnswers, _ console: Console) {
         // A token may have operate without read.
-        guard let found = try? queues.ask(path, for: QueueBody.self).body, !found.exists else {
+        guard let found = try? queues.ask(path, for: QueueBody.self).body, !found.exists,
+            queues.isComplete
+        else {
             return
         }
         console.complain(
-            "no queue \(name) has jobs, workers or settings; pingctl queues shows the names"
+            "no queue \(name) has jobs, workers or settings yet; pingctl queues shows the names"
         )
     }
 
