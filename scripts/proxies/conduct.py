@@ -63,6 +63,9 @@ def malformed_requests(application: Application, _: Fronts) -> None:
     assert not noted.requests
     assert client.wait(client.begin(target, ("cookie", "a=1"), ("cookie", "b=2"))).status == 200
     assert noted.fields["cookie"] == "a=1; b=2"
+    assert client.wait(client.begin(target, ("user-agent", " a (b) \t"))).status == 200
+    assert noted.fields["user-agent"] == "a (b)"
+    assert client.wait(client.begin(target, host="other.invalid")).status == 421
 
 
 def wrong_lengths(application: Application, _: Fronts) -> None:
@@ -186,8 +189,8 @@ def early_response(_: Application, __: Fronts) -> None:
     client.h2.send_data(ending, b"late", end_stream=True)
     while client.streams[endless].reset is None:
         client.read()
-    assert (client.streams[endless].status, client.streams[endless].reset) == (404, 0)
-    assert (client.streams[ending].status, client.streams[ending].reset) == (404, None)
+    assert (client.streams[endless].status, client.streams[endless].reset) == (421, 0)
+    assert (client.streams[ending].status, client.streams[ending].reset) == (421, None)
 
 
 def slow_link(application: Application) -> list[str]:

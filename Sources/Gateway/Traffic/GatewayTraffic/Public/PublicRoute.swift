@@ -169,7 +169,9 @@ package final class PublicRoute: Sendable {
         if isChallenge, let reply = challenge(request, client, rules.settings) { return reply }
         let frontend = PublicFrontend(request, trusting: rules.settings.proxies)
         guard let (host, site) = rules.sites.site(at: request.fields[.host] ?? "") else {
-            return answer(request, frontend, .bare(.notFound), error: "not-found", .standard)
+            // A browser reuses a connection for each host of its certificate, until it gets 421.
+            let status: HTTPStatus = request.isHTTP2 ? HTTPStatus(421) : .notFound
+            return answer(request, frontend, .bare(status), error: "not-found", .standard)
         }
         let found: SiteRoute? = site.route(to: path)
         let policy: SitePolicy = (found ?? site.whole).policy
