@@ -111,7 +111,11 @@ def resets(application: Application, _: Fronts) -> None:
             if client.goaways or count == 2_000:
                 break
         flood(client, b"")
-        assert client.goaways[0][1] == ENHANCE_YOUR_CALM, client.goaways
+        while not is_provoked and len(client.goaways) < 2 and not client.is_closed:
+            client.read()
+        # A client that listens is sent away without an error, so that it repeats what is open.
+        codes = {each[1] for each in client.goaways}
+        assert codes == {0} if is_provoked else ENHANCE_YOUR_CALM in codes, client.goaways
     assert counted('http2_goaways_total{reason="resets"}') == before + 2
 
 

@@ -22,6 +22,7 @@ final class FrameObserver {
     private var priorityFrames: Int = 0
     private var resets = ResetBudget()
     private var hasReported: Bool = false
+    private var hasRefusedStreams: Bool = false
     private(set) var blockStart: Instant?
     private(set) var streams: [StreamID: Stream] = [:]
     private(set) var isPaused: Bool = false
@@ -211,10 +212,12 @@ final class FrameObserver {
         nghttp2_submit_rst_stream(session, 0, id, StreamReset.malformed.rawValue)
     }
 
-    /// Beyond the budget, the open streams may finish, and no further one is accepted.
+    /// Beyond the budget, the driver retires the connection; a client that goes on loses it.
     private func countReset(in session: OpaquePointer?) {
-        guard !resets.spend(at: now), !hasReported else { return }
+        let debt: ResetBudget.Debt = resets.spend(at: now)
+        guard debt != .none else { return }
         report(.resets)
+        guard debt == .flood, !exchange(&hasRefusedStreams, with: true) else { return }
         let last: StreamID = nghttp2_session_get_last_proc_stream_id(session)
         nghttp2_submit_goaway(session, 0, last, NGHTTP2_ENHANCE_YOUR_CALM.rawValue, nil, 0)
     }

@@ -47,6 +47,14 @@ package enum StreamReset: UInt32, Sendable {
 /// A reset frees a stream's place at once, while its work may go on (CVE-2023-44487). libnghttp2
 /// counts only those that it receives, but a client can provoke the others (CVE-2025-8671).
 struct ResetBudget {
+    enum Debt {
+        case none
+        /// More than the burst, as a map that is moved for long may cancel its tiles.
+        case some
+        /// Twice the burst, although the client has been told to use another connection.
+        case flood
+    }
+
     /// Below libnghttp2's 1,000 and 33 a second, so that the reason is known.
     private static let burst: Int = 800
     private static let interval: Duration = .milliseconds(33)
@@ -54,9 +62,9 @@ struct ResetBudget {
     /// When the whole burst is available again.
     private var refilled: Instant = .origin
 
-    /// Counts a reset; returns false if there were too many.
-    mutating func spend(at now: Instant) -> Bool {
+    mutating func spend(at now: Instant) -> Debt {
         refilled = max(refilled, now) + Self.interval
-        return refilled - now <= Self.interval * Self.burst
+        let bursts: Double = (refilled - now) / (Self.interval * Self.burst)
+        return bursts <= 1 ? .none : bursts <= 2 ? .some : .flood
     }
 }

@@ -128,6 +128,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
                 lastStream = now
             case .fault(let fault):
                 server.counters.count { $0.http2Faults[fault.rawValue, default: 0] += 1 }
+                if fault == .resets { announceGoaway() }
             }
         }
     }
