@@ -117,17 +117,19 @@ final class HTTP2Stream: ExchangeOwner {
         }
         if former <= 0 { lastContent = now }
         credit = former + count
-        if trailers == nil, extraWindow == 0 { widenWindow() }
+        if trailers == nil { widenWindow() }
         deliver()
     }
 
     /// Takes up to half of the shared window, so that each further upload finds some.
+    ///
+    /// An upload that has come late takes more once the earlier ones have ended.
     private func widenWindow() {
         let length: Int = if case .bytes(let count) = head.length { count } else { .max }
-        let share: Int = session.freeWindow / 2
-        guard length > HTTP2Limits.firstWindow, share > HTTP2Limits.firstWindow else { return }
-        extraWindow = min(length, share)
-        session.freeWindow -= extraWindow
+        let share: Int = min(length, (session.freeWindow + extraWindow) / 2)
+        guard share > HTTP2Limits.firstWindow, share >= 2 * extraWindow else { return }
+        session.freeWindow -= share - extraWindow
+        extraWindow = share
         connection.setWindow(of: id, to: HTTP2Limits.firstWindow + extraWindow)
     }
 
