@@ -226,6 +226,33 @@ import Testing
         #expect(error["cache-control"] == "no-store" && error["expires"] == nil)
     }
 
+    @Test func `a header without a space is read as meant, and HSTS is not sent without TLS`()
+        throws
+    {
+        let headers = "{X-Frame-Options:DENY, Strict-Transport-Security: max-age=5}"
+        _ = try gateway(TemporaryFile("site: {shop.test: {header: \(headers)}}"))
+        let fields = try visit("GET /").fields
+        #expect(fields["x-frame-options"] == "DENY" && fields["strict-transport-security"] == nil)
+    }
+
+    @Test func `a changed password file counts without a reload, and a flawed one is reported`()
+        throws
+    {
+        let users = try TemporaryFile(Self.user)
+        let node = try gateway(TemporaryFile("site: {shop.test: {password-file: \(users.path)}}"))
+        func change(to text: String, status: Int, isReported: Bool) throws {
+            try text.write(toFile: users.path, atomically: false, encoding: .utf8)
+            try eventually("the file \"\(text)\" to count") {
+                try visit("GET /", Self.login).status == status
+                    && node.ask("GET /status").body.contains("reload-failed") == isReported
+            }
+        }
+        #expect(try visit("GET /", Self.login).status == 200)
+        try change(to: "", status: 401, isReported: false)
+        try change(to: "ann:secret", status: 401, isReported: true)
+        try change(to: Self.user, status: 200, isReported: false)
+    }
+
     @Test func `text is compressed, and a stream is not held back`() throws {
         _ = try gateway(TemporaryFile("site: {shop.test: {compress: true}}"))
         let curl = ["--silent", "--compressed", "--noproxy", "*", "--header", "Host: shop.test"]
@@ -262,6 +289,10 @@ import Testing
         ("c.test/y: {buffer: false}", "matches nothing"),
         ("a.test:\n    header:\n      X-A: b\n      Content-Length: 1", "FILE:7: site: the header"),
         ("a.test: {header: {X-A: \"b\\nc\"}}", "not a header"),
+        ("a.test: {header: {Cache-Control: private, no-store}}", #"like Cache-Control: "private,"#),
+        ("a.test: {header: {Allow: GET, PUT, DELETE}}", #"FILE:4: site: "PUT" is not a header"#),
+        ("a.test: {header: {-Server}}", #"removes no header; write Server: """#),
+        ("a.test: {header: -Server}", #"write Server: """#),
         ("a.test: {allow: []}", "allow is empty"),
         ("a.test: {password-file: }", "is empty"), ("a.test: {allow: office}", "not a network"),
         ("a.test: {max-body: 1M}", "4KiB"), ("a.test: {timeout: 48h}", "out of range"),

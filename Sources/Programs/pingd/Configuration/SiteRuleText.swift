@@ -126,12 +126,20 @@ enum SiteRuleText {
         let isName: Bool = pair[0].allSatisfy {
             $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
         }
+        guard !pair[0].hasPrefix("-") else {
+            throw SettingError(
+                "\(text.quoted) removes no header",
+                nextStep: "write \(isName ? pair[0].dropFirst() : "NAME"): \"\""
+            )
+        }
         guard pair.count == 2, isName, !pair[0].isEmpty,
             pair[1].utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F })
         else {
             throw SettingError(
                 "\(text.quoted) is not a header",
-                nextStep: "write one line like X-Frame-Options: DENY"
+                nextStep: pair.count == 2
+                    ? "write one line like X-Frame-Options: DENY"
+                    : #"write it like Cache-Control: "private, no-store", or with "" to remove one"#
             )
         }
         let header = SiteRule.Header(pair[0], pair[1])
@@ -220,11 +228,21 @@ enum SiteRuleText {
             case .scalar: [(node.value, 0)]
             case .sequence(let items): items.map { ($0.value, $0.line) }
             case .mapping(let pairs):
-                pairs.map { name, value in
-                    (name.text.flatMap { name in value.value.map { "\(name): \($0)" } }, name.line)
-                }
+                pairs.indices.map { (header(at: $0, in: pairs), pairs[$0].key.line) }
             }
         guard !values.contains(where: { $0.text == nil }) else { return nil }
         return values.isEmpty ? [("", 0)] : values.map { ($0.text ?? "", $0.line) }
+    }
+
+    /// In braces, YAML makes a name without a value of what follows a comma, and of `NAME:VALUE`.
+    ///
+    /// Such a name stays as it is written, so that it cannot pass for the removal of a header.
+    private static func header(at index: Int, in pairs: [(key: YAMLNode, value: YAMLNode)])
+        -> String?
+    {
+        let (key, value) = pairs[index]
+        guard let name = key.text, let text = value.value else { return nil }
+        let followsComma: Bool = index > 0 && pairs[index - 1].value.line == key.line
+        return value.isVoid && (followsComma || name.contains(":")) ? name : "\(name): \(text)"
     }
 }

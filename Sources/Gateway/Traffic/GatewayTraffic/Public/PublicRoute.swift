@@ -270,7 +270,7 @@ package final class PublicRoute: Sendable {
         record.status = Int(response.status.code)
         record.error = error
         monitor.note(record)
-        return .now(policy.applied(to: response))
+        return .now(policy.over(isSecure: frontend.isSecure).applied(to: response))
     }
 
     /// Answers for any host, so that a site can have its certificate before it is published.

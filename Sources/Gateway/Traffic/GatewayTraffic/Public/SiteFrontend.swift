@@ -30,7 +30,7 @@ struct SiteFrontend: Frontend {
         self.base = base
         self.host = host
         self.pages = pages
-        own = route.policy
+        own = route.policy.over(isSecure: base.isSecure)
         hostPasswords = route.hostPasswords
         cookie = route.stickiness == .cookie ? route.key.map { StickyCookie(of: $0.service) } : nil
         if route.stickiness == .address {

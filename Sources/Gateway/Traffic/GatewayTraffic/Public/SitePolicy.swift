@@ -84,6 +84,8 @@ final class SitePolicy: Sendable {
     let passwords: PasswordFile?
     private let allowed: [NetworkPrefix]?
     private let headers: [SiteRule.Header]
+    /// The same without HSTS, which only TLS may carry (RFC 6797 §7.2); `nil` if it has none.
+    private let inClearText: SitePolicy?
 
     /// For each key and each header, the last of the rules wins.
     init(_ rules: [SiteRule]) {
@@ -95,7 +97,13 @@ final class SitePolicy: Sendable {
         allowed = rules.compactMap(\.allowed).last
         let byName = Dictionary(rules.flatMap(\.headers).map { ($0.name.lowercased(), $0) }) { $1 }
         headers = byName.sorted { $0.key < $1.key }.map(\.value)
+        var removal = SiteRule()
+        removal.headers = [SiteRule.Header("strict-transport-security", "")]
+        let hasHSTS: Bool = byName[removal.headers[0].name]?.value.isEmpty == false
+        inClearText = hasHSTS ? SitePolicy(rules + [removal]) : nil
     }
+
+    func over(isSecure: Bool) -> SitePolicy { isSecure ? self : inClearText ?? self }
 
     /// The policy of a path: longer prefixes win, and then a host over its wildcard.
     static func of(_ host: String, _ path: String, among rules: [SitePlace: SiteRule]) -> SitePolicy
