@@ -4,6 +4,7 @@ import Determinism
 import Foundation
 import HTTP1
 import Reactor
+import ServiceRouting
 import TestSupport
 import Testing
 
@@ -84,34 +85,81 @@ import Testing
         #expect(results == [true, true, true, true, false])
     }
 
-    @Test func `after ten wrong passwords a network must wait, also with the right one`()
-        async throws
-    {
-        let file = try PasswordFile(
-            "ann:$2y$04$Vs4Ti0XNnMv47vDoc/gKPu9elIJD/bQ8JD2N5csAbyeT4uYKeCkz."
-        )
+    private struct Logins {
+        static let hash = "$2y$04$Vs4Ti0XNnMv47vDoc/gKPu9elIJD/bQ8JD2N5csAbyeT4uYKeCkz."
         let gate = PasswordGate()
-        func check(_ password: String, from host: String, after time: Duration = .zero) async
-            -> PasswordGate.Verdict
-        {
-            let value = "Basic " + Data("ann:\(password)".utf8).base64EncodedString()
+        let file: PasswordFile
+
+        init(users: Int) throws {
+            file = try PasswordFile((0..<users).map { "u\($0):\(Self.hash)\n" }.joined())
+        }
+
+        func check(
+            _ login: String,
+            from host: String = "2001:db8::1",
+            at site: String = "a.test",
+            after time: Duration = .zero
+        ) async -> PasswordGate.Verdict {
+            let source = PasswordGate.Source(
+                SocketAddress(literal: host, port: 1),
+                at: ServiceName("web").map { SiteKey(site, $0) }
+            )
             return await withCheckedContinuation { waiter in
                 let verdict = gate.check(
-                    ["Authorization": value],
-                    of: SocketAddress(literal: host, port: 1),
+                    ["Authorization": "Basic " + Data(login.utf8).base64EncodedString()],
+                    of: source,
                     in: file,
                     at: .origin + time
                 ) { waiter.resume(returning: $0) }
                 if let verdict { waiter.resume(returning: verdict) }
             }
         }
-        #expect(await check("secret", from: "2001:db8::1") == .right)
-        for count in 0..<10 {
-            #expect(await check("guess\(count)", from: "2001:db8::\(count)") == .wrong)
+
+        func check(atOnce logins: [String]) async -> [PasswordGate.Verdict] {
+            await withTaskGroup { group in
+                for login in logins { group.addTask { await check(login) } }
+                return await group.reduce(into: []) { $0.append($1) }
+            }
         }
-        #expect(await check("secret", from: "2001:db8::1") == .limited)
-        #expect(await check("secret", from: "2001:db8:1::1") == .right)
-        #expect(await check("secret\0", from: "2001:db8:1::1") == .wrong)
-        #expect(await check("secret", from: "2001:db8::1", after: .seconds(6)) == .right)
+    }
+
+    @Test
+    func `after ten guesses a network must wait at that site, except those who are logged in`()
+        async throws
+    {
+        let logins = try Logins(users: 2)
+        #expect(await logins.check("u0:secret") == .right)
+        #expect(await logins.check("u1:secret", from: "2001:db8:1::1") == .right)
+        for count in 0..<10 {
+            #expect(await logins.check("u0:guess\(count)", from: "2001:db8::\(count)") == .wrong)
+        }
+        #expect(await logins.check("u0:secret") == .right)
+        // Otherwise the limit would not slow a guess at the password of someone elsewhere.
+        #expect(await logins.check("u1:secret") == .limited)
+        #expect(await logins.check("u1:secret", at: "b.test") == .right)
+        #expect(await logins.check("u0:secret\0", from: "2001:db8:1::1") == .wrong)
+        #expect(await logins.check("u1:secret", after: .seconds(6)) == .right)
+    }
+
+    @Test func `a device that repeats an old password has made one guess`() async throws {
+        let logins = try Logins(users: 1)
+        for _ in 0..<50 { #expect(await logins.check("u0:former") == .wrong) }
+        #expect(await logins.check("u0:secret") == .right)
+    }
+
+    @Test func `an office logs in at once, and of a flood only ten guesses are checked`()
+        async throws
+    {
+        let logins = try Logins(users: 200)
+        let office = await logins.check(atOnce: (0..<200).map { "u\($0):secret" })
+        #expect(office.allSatisfy { $0 == .right })
+        let flood = await logins.check(atOnce: (0..<400).map { "u0:guess\($0)" })
+        #expect(flood.count { $0 == .wrong } == 10 && flood.count { $0 == .limited } == 390)
+    }
+
+    @Test func `a file without users admits nobody`() async throws {
+        for login in ["u0:secret", ":", "u0:"] {
+            #expect(try await Logins(users: 0).check(login) == .wrong)
+        }
     }
 }

@@ -305,8 +305,11 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", "has no user"), ("ann", ":1: not like"), ("\nann:secret", ":2: libcrypt cannot check"),
-        ("ann:$apr1$abcdefgh$0123456789abcdefghijkl", "htpasswd -B"),
+        ("ann", ":1: not like"), ("\nann:secret", ":2: libcrypt cannot check"),
+        (
+            "ann:$apr1$abcdefgh$0123456789abcdefghijkl",
+            "apr1, the MD5 hash of htpasswd; write it with htpasswd -B"
+        ),
         (String(user.dropLast()), "cannot check"),
         (user + "\n" + user, ":2: the user stands twice"),
         (user.replacing("$04$", with: "$20$"), "cost"),

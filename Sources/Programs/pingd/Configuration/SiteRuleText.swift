@@ -179,7 +179,8 @@ enum SiteRuleText {
             let remedy: String = "write it with htpasswd -B \(path) USER"
             let (problem, nextStep): (String, String) =
                 switch error {
-                case .noUser: ("\(path) has no user", "add one with htpasswd -B \(path) USER")
+                case .apr1(let line):
+                    ("\(path):\(line): pingd cannot check apr1, the MD5 hash of htpasswd", remedy)
                 case .malformed(let line): ("\(path):\(line): not like USER:HASH", remedy)
                 case .repeated(let line):
                     ("\(path):\(line): the user stands twice", "remove one line")

@@ -10,11 +10,12 @@ import TextForms
 package struct PasswordFile: Equatable, Sendable {
     /// Why a file is refused; lines count from 1.
     package enum Flaw: Error, Equatable {
-        case noUser
         case malformed(line: Int)
         case repeated(line: Int)
         /// libcrypt cannot check the hash, or it is a password in plain text.
         case unknownHash(line: Int)
+        /// What `htpasswd` writes without `-B`; libcrypt lacks it.
+        case apr1(line: Int)
         /// One check of the hash would take many seconds.
         case tooCostly(line: Int)
     }
@@ -25,7 +26,7 @@ package struct PasswordFile: Equatable, Sendable {
     /// Takes the place of an unknown user's hash, so that the time of a refusal names no user.
     private(set) var decoy: String = ""
 
-    /// Reads lines like `USER:HASH`, and skips empty ones and comments.
+    /// Reads lines like `USER:HASH`, and skips empty ones and comments; without any, nobody passes.
     package init(_ text: String) throws(Flaw) {
         var tried: Set<String> = []
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
@@ -36,6 +37,7 @@ package struct PasswordFile: Equatable, Sendable {
             guard fields.count >= 2, !fields[0].isEmpty else { throw .malformed(line: number) }
             let hash: String = fields[1]
             let parts: [String] = hash.parts(separatedBy: "$")
+            guard !hash.hasPrefix("$apr1$") else { throw .apr1(line: number) }
             // Other hashes are DES, which reads only eight characters of a password.
             guard parts.count >= 4, parts[0].isEmpty else { throw .unknownHash(line: number) }
             if parts[1].hasPrefix("2"), Int(parts[2]) ?? 0 > Self.bcryptCostLimit {
@@ -52,7 +54,6 @@ package struct PasswordFile: Equatable, Sendable {
             }
             decoy = hash
         }
-        guard !hashes.isEmpty else { throw .noUser }
     }
 
     var users: [String] { hashes.keys.sorted() }

@@ -244,13 +244,14 @@ package final class PublicRoute: Sendable {
             )
         }
         guard let file = policy.passwords else { return proceed(.right) }
-        if let verdict = passwords.check(request.fields, of: visitor, in: file, later: nil) {
+        let source = PasswordGate.Source(visitor, at: route.key)
+        if let verdict = passwords.check(request.fields, of: source, in: file, later: nil) {
             return proceed(verdict)
         }
         let login = PendingLogin(
             among: proxy.access.openRequests,
             check: { [passwords] in
-                passwords.check(request.fields, of: visitor, in: file, later: $0)
+                passwords.check(request.fields, of: source, in: file, later: $0)
             },
             then: proceed
         )
