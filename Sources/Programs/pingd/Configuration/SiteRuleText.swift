@@ -98,6 +98,7 @@ enum SiteRuleText {
         case "password-file":
             if files[value] == nil { files[value] = try passwords(at: value) }
             rule.passwords = files[value]
+            rule.passwordPath = value
         default:
             throw SettingError(
                 "unknown key \(key.quoted)",
@@ -167,7 +168,7 @@ enum SiteRuleText {
         }
     }
 
-    private static func passwords(at path: String) throws(SettingError) -> PasswordFile {
+    static func passwords(at path: String) throws(SettingError) -> PasswordFile {
         let bytes: [UInt8] = try SiteOptions.text(
             at: path,
             limitBytes: passwordFileBytes,

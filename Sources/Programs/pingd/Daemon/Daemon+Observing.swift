@@ -68,7 +68,7 @@ extension Daemon {
                 let isReloaded: Bool = await reload(&current, reading, observer, gateway)
                 finishReload(&reloads, isReloaded: isReloaded, status: status(of: observer))
             case .ignored(let signal): log(ignored: signal)
-            case .left, .nodeStopped, .joinEnded, .reopenLog: break
+            case .left, .nodeStopped, .joinEnded, .reopenLog, .passwordsRead: break
             }
         }
     }

@@ -236,6 +236,7 @@ struct Daemon: Sendable {
                 isAlive: { await node.report() != nil }
             )
             + [watchCertificate(of: gateway), watchExposure(of: gateway)]
+            + [PasswordWatch.start(for: gateway) { [post] in post(.passwordsRead($0)) }]
         let discovery = discover(for: node)
         defer {
             discovery?.cancel()
@@ -244,6 +245,7 @@ struct Daemon: Sendable {
         // With `--join-once` the node is ready when it has joined.
         if !configuration.joinOnce { becomeReady(status(of: node)) }
         var reloads = ReloadQueue()
+        var record = ReloadRecord()
         for await event in events {
             switch event {
             case .stop(let signal):
@@ -260,8 +262,14 @@ struct Daemon: Sendable {
                 if reloads.add(request) { readSettings() }
             case .settingsRead(let reading):
                 let isReloaded: Bool = await reload(&current, reading, node, gateway)
+                record.note(isReloaded: isReloaded)
                 gateway.note(isReloaded: isReloaded)
                 finishReload(&reloads, isReloaded: isReloaded, status: status(of: node))
+            case .passwordsRead(let reading):
+                guard
+                    record.note(isAdopted: adopt(reading, in: &current, gateway), of: reading.path)
+                else { continue }
+                gateway.note(isReloaded: record.isUpToDate)
             case .joinEnded(let report):
                 logFailures(of: report)
                 if report.contacted == 0 { return .nobodyReached }
@@ -342,6 +350,7 @@ enum DaemonEvent: Sendable {
     case ignored(signal: Int32)
     /// The files were read again after SIGHUP.
     case settingsRead(SettingsReading)
+    case passwordsRead(PasswordWatch.Reading)
     /// `--join-once` has tried every address.
     case joinEnded(JoinReport)
 }

@@ -41,6 +41,8 @@ package struct SiteRule: Equatable, Sendable {
     package var compresses: Bool?
     /// `.some(nil)` opens a prefix of a site with a password.
     package var passwords: PasswordFile??
+    /// Where `passwords` come from.
+    package var passwordPath: String?
     package var allowed: [NetworkPrefix]?
 
     package init() {}

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Dispatch
+import Gateway
+import GatewayTraffic
+import Glibc
+import Logging
+
+/// Notices changes of the sites' password files, so that a removed user loses access by itself.
+///
+/// `htpasswd` rewrites a file in place, so one is read only when two looks have found it the same.
+struct PasswordWatch: Sendable {
+    typealias Reading = (path: String, result: Result<PasswordFile, SettingError>)
+
+    private static let interval: Duration = .seconds(1)
+    /// A file system may hang.
+    private static let reader = DispatchQueue(label: "pingd.passwords")
+
+    /// The version of each file at the last look, and whether that has been read.
+    private var seen: [String: (version: [Int], isRead: Bool)] = [:]
+
+    /// Calls `found` with each new version of a file, the first one too, until it is cancelled.
+    static func start(for gateway: Gateway, _ found: @escaping @Sendable (Reading) -> Void)
+        -> Task<Void, Never>
+    {
+        Task {
+            var watch = PasswordWatch()
+            while (try? await Task.sleep(for: interval)) != nil {
+                let paths = Set(gateway.published?.rules.values.compactMap(\.passwordPath) ?? [])
+                guard !paths.isEmpty else { continue }
+                watch = await withCheckedContinuation { [watch] continuation in
+                    reader.async { continuation.resume(returning: watch.looking(at: paths, found)) }
+                }
+            }
+        }
+    }
+
+    private func looking(at paths: Set<String>, _ found: (Reading) -> Void) -> PasswordWatch {
+        var next = PasswordWatch()
+        for path in paths {
+            guard let version = Self.version(of: path) else { continue }
+            let isSame: Bool = seen[path]?.version == version
+            next.seen[path] = (version, isSame)
+            guard isSame, seen[path]?.isRead == false else { continue }
+            found(
+                (path, Result { () throws(SettingError) in try SiteRuleText.passwords(at: path) })
+            )
+        }
+        return next
+    }
+
+    /// Empty for a file that is missing; `nil` for a pipe, which can be read only once.
+    private static func version(of path: String) -> [Int]? {
+        var file = stat()
+        guard stat(path, &file) == 0 else { return [] }
+        guard file.st_mode & S_IFMT == S_IFREG else { return nil }
+        return [
+            Int(truncatingIfNeeded: file.st_ino), file.st_size, file.st_ctim.tv_sec,
+            file.st_ctim.tv_nsec,
+        ]
+    }
+}
+
+extension Daemon {
+    /// Gives the sites the users of a file; false if they keep the former ones.
+    func adopt(
+        _ reading: PasswordWatch.Reading,
+        in current: inout Configuration,
+        _ gateway: Gateway
+    )
+        -> Bool
+    {
+        func refuse(_ reason: String) -> Bool {
+            logger.error("a password file was not reloaded", metadata: ["reason": "\(reason)"])
+            return false
+        }
+        var next: Configuration = current
+        for (place, rule) in current.published.rules where rule.passwordPath == reading.path {
+            switch reading.result {
+            case .success(let file): next.published.rules[place]?.passwords = file
+            case .failure(let error): return refuse(error.sentence)
+            }
+        }
+        guard next.published.rules != current.published.rules else { return true }
+        do {
+            try apply(next, to: gateway, insteadOf: current)
+        } catch {
+            return refuse(error.sentence)
+        }
+        current = next
+        logger.info("a password file was reloaded", metadata: ["file": "\(reading.path)"])
+        return true
+    }
+}
+
+/// Whether the node runs with what its files say, as far as it has read them.
+struct ReloadRecord {
+    private var hasFailed: Bool = false
+    private var flawedFiles: Set<String> = []
+
+    var isUpToDate: Bool { !hasFailed && flawedFiles.isEmpty }
+
+    /// A reload reads the password files too.
+    mutating func note(isReloaded: Bool) {
+        hasFailed = !isReloaded
+        if isReloaded { flawedFiles = [] }
+    }
+
+    /// Returns whether that changes `isUpToDate`.
+    mutating func note(isAdopted: Bool, of path: String) -> Bool {
+        let former: Bool = isUpToDate
+        if isAdopted { flawedFiles.remove(path) } else { flawedFiles.insert(path) }
+        return isUpToDate != former
+    }
+}
