@@ -237,7 +237,7 @@ def main():
                 if name == "leaseJobs" and status == 200:
                     for later in "acknowledgeJobs", "extendLeases", "releaseJobs":
                         CALLS[later][0][0]["body"] = {"tokens": [answer.jobs[0].token]}
-                    for later in "cancelJobs", "runJobs":
+                    for later in "cancelJobs", "runJobs", "freeJobs":
                         CALLS[later] = [({"body": {"ids": [answer.jobs[0].id]}}, 200)]
         except Exception as error:  # pylint: disable=broad-exception-caught
             failures.append(f"{name}: {type(error).__name__}: {error}")
