@@ -63,7 +63,7 @@ struct QueueActions: Sendable {
     func create(_ wanted: [QueueAttribute: Duration]) -> Handling {
         .sqs(within: Self.time) {
             let (former, isKnown) = try await client.settingsIfKnown(of: queue)
-            // A change would replace settings that nobody has seen, such as a pause.
+            // A change would replace settings that this node cannot see, such as a pause.
             guard isKnown else { return located(doubt: Self.unknownSettings) }
             let isNew: Bool = !exists(with: former)
             for (attribute, value) in wanted

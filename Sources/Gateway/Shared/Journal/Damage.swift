@@ -8,7 +8,7 @@ import Wire
 /// Counts what has failed its checksum, until an hour has passed without another.
 package struct RecentDamage: Sendable {
     private static let memory: Duration = .seconds(3_600)
-    /// So many get a line in the log within that time.
+    /// The damaged items that get a line in the log within that time.
     private static let logged: Int = 20
 
     private var count: Int = 0

@@ -10,7 +10,7 @@ package struct JobSteering: QueueControl {
 
     package let timeout: Duration = QueueBudget.round
     package private(set) var changed: Set<Job.ID> = []
-    /// The jobs that nobody has decided about.
+    /// The jobs that no primary has decided about.
     package private(set) var open: [Job.ID]
     private let action: @Sendable ([Job.ID]) -> QueueRequest.Action
     private var end: Instant?

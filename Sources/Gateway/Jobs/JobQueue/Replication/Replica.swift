@@ -194,7 +194,7 @@ struct Replica: Sendable {
     /// The holders become replicas first. Once they have the job, the first becomes the primary,
     /// and that one drops the other replicas.
     ///
-    /// - `isAwaited`: whether a client waits for a second copy, and so for nobody's restart.
+    /// - `isAwaited`: whether a client waits for a second copy, which then awaits no restart.
     mutating func place(_ record: inout JobRecord, isAwaited: Bool = false, at now: Instant) {
         guard record.endedAt == nil else { return placeTombstone(&record, at: now) }
         let replicas = record.job.replicas

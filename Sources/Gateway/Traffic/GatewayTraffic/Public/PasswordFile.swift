@@ -26,7 +26,7 @@ package struct PasswordFile: Equatable, Sendable {
     /// Takes the place of an unknown user's hash, so that the time of a refusal names no user.
     private(set) var decoy: String = ""
 
-    /// Reads lines like `USER:HASH`, and skips empty ones and comments; without any, nobody passes.
+    /// Reads lines like `USER:HASH`, and skips empty ones and comments; a file may have no user.
     package init(_ text: String) throws(Flaw) {
         var tried: Set<String> = []
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
