@@ -80,7 +80,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("Membership", "Wire", "Determinism", "TextForms"),
         module("LinkDiagnosis", "Determinism"),
         module("Serf", "Wire", "JSONText", "Determinism"),
-        module("Messaging", "JSONText", "Serf", "Wire", "Determinism", deque),
+        module("Messaging", "JSONText", "Serf", "Wire", "Determinism", "TextForms", deque),
         .target(
             name: "Simulation",
             dependencies: [
@@ -159,7 +159,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         .target(
             name: "GatewayJobs",
             dependencies: [
-                "GatewayCluster", "GatewayRequests", "Counting", "Determinism", "GatewayAPI",
+                "GatewayCluster", "GatewayRequests", "Findings", "Determinism", "GatewayAPI",
                 "HTTP1", "HTTPServer", "JSONText", "JobQueue", "Journal", "Memberlist", "Reactor",
                 "Messaging", "TextForms", "WireSecurity", deque, logging,
             ]
@@ -221,7 +221,8 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayRequests", "GatewayAPI", "HTTPClient", "Memberlist", "DNS", "JSONText",
                 "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
                 "Determinism", "TextForms", "Inspection", "WireSecurity", argumentParser, logging,
-                "Wire", "MemberAddresses", "ServiceRouting", "ACME",
+                "Wire", "MemberAddresses", "ServiceRouting", "ACME", "Findings", "Messaging",
+                "HTTP1",
             ]
         ),
         .executableTarget(

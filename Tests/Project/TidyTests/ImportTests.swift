@@ -90,6 +90,20 @@ import Testing
         }
     }
 
+    /// The compiler finds any module that is built already, so such a build fails only by chance.
+    @Test func `the package names every target that a target imports`() throws {
+        let manifest = try #require(SourceTree.file("Package.swift")).lines.joined()
+        let declaration = /(?:module\(|program\(|arget\(\s*name:)\s*"(\w+)"([^)]*)\)/
+        let declared = manifest.matches(of: declaration).map { (String($0.1), $0.2) }
+        let uses = Dictionary(declared, uniquingKeysWith: +)
+        for file in SourceTree.sources where file.target != "Examples" {
+            for module in file.imports where Self.groupOfTarget[module] != nil {
+                let isNamed = uses[file.target]?.contains("\"\(module)\"") == true
+                #expect(isNamed, "Package.swift does not name \(module) for \(file.target)")
+            }
+        }
+    }
+
     @Test(arguments: [
         ("Membership", "Reactor"), ("HTTP1", "Glibc"), ("JSONText", "Wire"), ("Examples", "Wire"),
         ("Memberlist", "HTTPServer"), ("GatewayCluster", "GatewayHealth"), ("pingd", "Foundation"),

@@ -5,7 +5,6 @@ package import GatewayRequests
 package import HTTP1
 import HTTPServer
 package import Memberlist
-package import MessageBuffers
 package import Messaging
 
 /// Calls of a member's method (`POST /rpc/{member}/{method}`).
@@ -96,40 +95,6 @@ extension Problem {
         .tooManyRequests,
         "overloaded",
         "This node already waits for too many responses of other members.",
-        retry: .afterOneSecond
-    )
-}
-
-/// Workers that take calls and queries over HTTP (`/rpc/next`, `/queries/next`) and answer them.
-extension Problem {
-    /// `request` is what the worker has taken: a call or a query.
-    package static func reply(_ refusal: CallQueue.ReplyRefusal, to request: String = "call")
-        -> Problem
-    {
-        switch refusal {
-        case .unknown:
-            Problem(.notFound, "unknown-call", "No worker has taken a \(request) with this id.")
-        case .leaseOver:
-            Problem(
-                .conflict,
-                "lease-over",
-                "The lease has ended, so another worker gets the \(request)."
-            )
-        case .answered:
-            Problem(
-                .conflict,
-                "already-answered",
-                "The \(request) with this id already has an answer."
-            )
-        case .callOver: Problem(.conflict, "call-over", "The caller no longer waits for a reply.")
-        case .tooLong(let limit): .payloadTooLarge(limit: limit)
-        }
-    }
-
-    package static let tooManyMethods = Problem(
-        .tooManyRequests,
-        "busy",
-        "The workers of this node serve too many different methods.",
         retry: .afterOneSecond
     )
 }
