@@ -15,10 +15,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     private let upstream: UpstreamPool
     private var machine: ClientConnection
     private(set) var exchange: UpstreamExchange?
-    /// Whether the connection, or its TLS handshake, is being made.
-    private var isConnecting = true
-    private var tls: TLSStream?
-    private let connectDeadline: Instant
+    private let tls: TLSStream?
     /// Whether the connection has received a complete response.
     private var hasServed = false
     private(set) var login: ConnectionLogin = .absent
@@ -36,22 +33,17 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     /// Most bytes written in one turn, so that other connections get theirs.
     private static let bytesPerTurn = 1024 * 1024
 
-    /// Takes a socket that is connecting for `exchange`.
     init(
         _ socket: consuming StreamSocket,
-        for exchange: UpstreamExchange,
+        _ tls: TLSStream?,
+        for purpose: RequestPurpose,
         upstream: UpstreamPool
-    ) throws(Errno) {
+    ) {
         self.socket = socket
+        self.tls = tls
         self.upstream = upstream
-        self.exchange = exchange
-        if exchange.purpose == .proxy { window = NarrowWindow(of: self.socket) }
+        if purpose == .proxy { window = NarrowWindow(of: self.socket) }
         machine = ClientConnection(limits: upstream.shared.settings.limits, at: upstream.loop.now)
-        connectDeadline = upstream.loop.now + upstream.shared.settings.connectTime
-        try upstream.loop.register(self.socket.number, for: .write, handler: self)
-        watched = .write
-        exchange.connection = self
-        arm()
     }
 
     private var now: Instant { upstream.loop.now }
@@ -60,13 +52,13 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
 
     /// Sends `exchange`; the connection must be idle.
     func begin(_ exchange: UpstreamExchange) {
+        self.exchange = exchange
+        exchange.connection = self
         switch exchange.purpose {
         case .connectionCheck, .hiddenTCPCheck: return completeCheck(exchange)
         case .tcpCheck: return beginTCPCheck(exchange)
         case .proxy, .check: break
         }
-        self.exchange = exchange
-        exchange.connection = self
         exchange.isSent = true
         machine.send(exchange.request, at: now)
         let held = exchange.takeHeld()
@@ -77,7 +69,6 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
 
     /// Waits without a deadline; the request's owner cancels it.
     private func beginTCPCheck(_ exchange: UpstreamExchange) {
-        if let timer = timer.take() { upstream.loop.cancel(timer.id) }
         exchange.isSent = true
         // A server that hangs would find the connection later, and count a broken handshake.
         socket.resetAtClose()
@@ -133,7 +124,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         let wasBusy: Bool = exchange.take() != nil
         if let timer { upstream.loop.cancel(timer.id) }
         timer = nil
-        if !isConnecting { tls?.end() }
+        tls?.end()
         if watched != nil { upstream.loop.deregister(socket.number) }
         watched = nil
         upstream.closed(self, wasBusy: wasBusy)
@@ -144,18 +135,6 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     func ready(_ readiness: Readiness) {
         guard !isClosed else { return }
         let hasHungUp = readiness.contains(.hangUp)
-        if isConnecting {
-            guard !hasHungUp || tls != nil else {
-                let words: String? = socket.pendingError()?.description
-                return giveUpConnecting(.unreachable(words ?? "the connection was not made"))
-            }
-            guard isSecured() else { return }
-            isConnecting = false
-            guard let exchange else { return close() }
-            upstream.shared.prefer(socket.peer)
-            begin(exchange)
-            return
-        }
         if let exchange, exchange.purpose == .tcpCheck {
             let isOver: Bool = answer.read(
                 socket,
@@ -172,35 +151,6 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
             watched = nil
         }
         endTurn()
-    }
-
-    /// Carries the TLS handshake on, if there is one; returns whether it is complete.
-    private func isSecured() -> Bool {
-        guard let trust = upstream.shared.settings.trust,
-            case .tls(let host, _) = upstream.shared.settings.address
-        else { return true }
-        do throws(Errno) {
-            if tls == nil { tls = try trust.connect(on: socket.number, to: host) }
-            switch tls?.shakeHands() {
-            case .done: return true
-            case .wantsRead: try watch(.read)
-            case .wantsWrite: try watch(.write)
-            case .lost, .plainText, nil:
-                giveUpConnecting(.unreachable("it closed the connection in the TLS handshake"))
-            case .failed:
-                let reason = tls?.problem ?? ""
-                giveUpConnecting(.unreachable("the TLS handshake failed: \(reason)"))
-            }
-        } catch {
-            giveUpConnecting(.unreachable(error.description))
-        }
-        return false
-    }
-
-    private func giveUpConnecting(_ error: UpstreamError) {
-        let exchange = exchange
-        close()
-        if let exchange { upstream.notConnected(exchange, to: socket.peer, error) }
     }
 
     private func read() {
@@ -277,7 +227,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
 
     /// Ends the turn: writes to the socket, delivers events, and sets the watch and the timer.
     private func endTurn() {
-        guard !isClosed, !isConnecting else { return }
+        guard !isClosed else { return }
         flush()
         drain()
         exchange?.flush()
@@ -377,7 +327,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
 
     /// Sets the timer for the next deadline; one that is too early stays, and is set again later.
     private func arm() {
-        guard let next = isConnecting ? connectDeadline : machine.nextDeadline else { return }
+        guard let next = machine.nextDeadline else { return }
         if let timer {
             guard next < timer.instant else { return }
             upstream.loop.cancel(timer.id)
@@ -388,10 +338,6 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     func deadlineHasCome() {
         timer = nil
         guard !isClosed else { return }
-        if isConnecting {
-            guard connectDeadline > now else { return giveUpConnecting(.connectTimeout) }
-            return arm()
-        }
         // An application that reads slowly makes room long before epoll reports it.
         flush()
         machine.advance(to: now)

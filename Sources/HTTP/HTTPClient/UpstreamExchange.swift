@@ -19,12 +19,13 @@ package protocol UpstreamListener: AnyObject {
 package final class UpstreamExchange {
     let request: ClientRequest
     let purpose: RequestPurpose
-    /// The end of its wait for a connection.
-    let deadline: Instant
+    let start: Instant
+    /// Since when it wants a connection to the address that is next.
+    var dialsSince: Instant
     private let upstream: UpstreamPool
     /// `nil` after the last event.
     private(set) var listener: (any UpstreamListener)?
-    /// The connection that is used or being made for it.
+    var dial: Dial?
     var connection: UpstreamConnection?
     /// Whether `connection` has got its head.
     var isSent: Bool = false
@@ -53,7 +54,8 @@ package final class UpstreamExchange {
         self.purpose = purpose
         self.upstream = upstream
         self.listener = listener
-        deadline = upstream.loop.now + upstream.shared.settings.waitingTime
+        start = upstream.loop.now
+        dialsSince = start
     }
 
     /// Whether sending the request again has no effect beyond that of sending it once.
@@ -134,6 +136,7 @@ package final class UpstreamExchange {
     /// Accepts no further event but the last.
     func end() {
         isOver = true
+        dial = nil
         connection = nil
         _ = takeHeld()
     }

@@ -5,6 +5,7 @@ import Determinism
 import HTTP1
 import Reactor
 import Synchronization
+import TLS
 
 /// The connections and the requests of one upstream, on one loop.
 final class UpstreamPool {
@@ -16,6 +17,8 @@ final class UpstreamPool {
     private let pools: UpstreamPools
 
     private var connections: [ObjectIdentifier: UpstreamConnection] = [:]
+    private var dials: [ObjectIdentifier: Dial] = [:]
+    private var pace = DialPace()
     private var idle: [UpstreamConnection] = []
     /// Idle connections that wait for the next step of a login, by its owner.
     private var logins: [String: UpstreamConnection] = [:]
@@ -84,12 +87,15 @@ final class UpstreamPool {
     /// Forgets `exchange`, and closes the connection that carries it.
     func remove(_ exchange: UpstreamExchange) {
         guard !exchange.isOver else { return }
-        let connection: UpstreamConnection? = exchange.connection
+        let (dial, connection): (Dial?, UpstreamConnection?) = (exchange.dial, exchange.connection)
         exchange.end()
-        connection?.close()
-        if connection == nil, let index = waiting.firstIndex(where: { $0 === exchange }) {
-            waiting.remove(at: index)
+        if let connection { return connection.close() }
+        if let dial {
+            dial.close()
+            forget(dial)
+            return shared.release()
         }
+        if let index = waiting.firstIndex(where: { $0 === exchange }) { waiting.remove(at: index) }
     }
 
     /// Sends `exchange` again over a new connection, because the upstream may have closed the idle
@@ -98,6 +104,7 @@ final class UpstreamPool {
         exchange.isRetried = true
         exchange.isSent = false
         exchange.connection = nil
+        exchange.dialsSince = loop.now
         shared.count { $0.retried += 1 }
         if !connect(exchange) { waitAhead(exchange) }
     }
@@ -107,12 +114,17 @@ final class UpstreamPool {
     private func place(_ exchange: UpstreamExchange) {
         if let connection = takeLogin(for: exchange.request) {
             connection.begin(exchange)
-        } else if exchange.purpose == .proxy, let connection = idle.popLast() {
-            shared.idle.subtract(1, ordering: .relaxed)
+        } else if exchange.purpose == .proxy, let connection = takeIdle() {
             connection.begin(exchange)
         } else if exchange.purpose == .proxy && !waiting.isEmpty || !connect(exchange) {
             wait(exchange)
         }
+    }
+
+    private func takeIdle() -> UpstreamConnection? {
+        guard let connection = idle.popLast() else { return nil }
+        shared.idle.subtract(1, ordering: .relaxed)
+        return connection
     }
 
     /// Only a request with credentials continues a login: one connection of a proxy may carry the
@@ -132,10 +144,13 @@ final class UpstreamPool {
         }
         var last: UpstreamError? = last
         for address in addresses where !exchange.tried.contains(address) {
-            guard isCheck || !isBacklogFull, shared.reserve(for: loop.remote, isCheck: isCheck)
-            else {
-                return false
+            if !isCheck, pace.unanswered > 0, timeLeft(for: exchange) <= .zero {
+                last = giveUp(address, for: exchange, .connectTimeout)
+                continue
             }
+            guard isCheck || !isBacklogFull && !pace.isFull,
+                shared.reserve(for: loop.remote, isCheck: isCheck)
+            else { return false }
             do throws(Errno) {
                 try open(address, for: exchange)
                 return true
@@ -145,9 +160,7 @@ final class UpstreamPool {
                     pauseForBacklog()
                     return false
                 }
-                shared.count { $0.connectFailures += 1 }
-                exchange.tried.append(address)
-                last = .unreachable(error.description)
+                last = giveUp(address, for: exchange, .unreachable(error.description))
             }
         }
         // The name may have new addresses.
@@ -163,9 +176,46 @@ final class UpstreamPool {
             isHidden: exchange.purpose == .hiddenTCPCheck,
             isNarrow: exchange.purpose == .proxy
         )
-        let connection = try UpstreamConnection(socket, for: exchange, upstream: self)
+        var patience: Duration?
+        if exchange.purpose == .proxy, socket.isConnected {
+            pace.noteAnswer(after: .zero, at: loop.now)
+            if !shared.settings.address.isSecure { return begin(exchange, on: socket, nil) }
+        } else if exchange.purpose == .proxy {
+            let silence: Duration = pace.silence(since: exchange.dialsSince, at: loop.now)
+            patience = min(pace.patience(after: silence) ?? .seconds(60), timeLeft(for: exchange))
+        }
+        let dial = try Dial(socket, for: exchange, of: self, patience: patience)
+        if dial.isPaced { pace.begin(at: loop.now) }
+        dials[ObjectIdentifier(dial)] = dial
+        exchange.dial = dial
+    }
+
+    private func begin(
+        _ exchange: UpstreamExchange,
+        on socket: consuming StreamSocket,
+        _ tls: TLSStream?
+    ) {
+        shared.prefer(socket.peer)
+        let connection = UpstreamConnection(socket, tls, for: exchange.purpose, upstream: self)
         connections[ObjectIdentifier(connection)] = connection
         crowd.grow(to: connections.count)
+        connection.begin(exchange)
+    }
+
+    /// An address is given up when it has answered no dial for `connectTime`.
+    private func timeLeft(for exchange: UpstreamExchange) -> Duration {
+        shared.settings.connectTime - pace.silence(since: exchange.dialsSince, at: loop.now)
+    }
+
+    private func giveUp(
+        _ address: SocketAddress,
+        for exchange: UpstreamExchange,
+        _ error: UpstreamError
+    ) -> UpstreamError {
+        shared.count { $0.connectFailures += 1 }
+        exchange.tried.append(address)
+        exchange.dialsSince = loop.now
+        return error
     }
 
     /// Connects again when the upstream has had time to accept earlier connections.
@@ -180,15 +230,36 @@ final class UpstreamPool {
         }
     }
 
-    func notConnected(
-        _ exchange: UpstreamExchange,
-        to address: SocketAddress,
-        _ error: UpstreamError
-    ) {
-        shared.count { $0.connectFailures += 1 }
-        exchange.connection = nil
-        exchange.tried.append(address)
-        if !connect(exchange, after: error) { waitAhead(exchange) }
+    /// Notes that the upstream's system has accepted or refused a paced dial.
+    func noteAnswer(after time: Duration) {
+        endPacedDial()
+        pace.noteAnswer(after: time, at: loop.now)
+    }
+
+    private func endPacedDial() {
+        pace.end()
+        if !waiting.isEmpty { loop.atEndOfTurn { self.serve() } }
+    }
+
+    private func forget(_ dial: Dial) {
+        dials[ObjectIdentifier(dial)] = nil
+        dial.exchange.dial = nil
+        if dial.isPaced { endPacedDial() }
+    }
+
+    func end(_ dial: Dial, with outcome: consuming Dial.Outcome) {
+        let exchange: UpstreamExchange = dial.exchange
+        forget(dial)
+        var failure: UpstreamError?
+        switch consume outcome {
+        case .connected(let socket, let tls): return begin(exchange, on: socket, tls)
+        case .unanswered: failure = timeLeft(for: exchange) > .zero ? nil : .connectTimeout
+        case .failed(let error): failure = error
+        }
+        shared.release()
+        if failure == nil, let connection = takeIdle() { return connection.begin(exchange) }
+        let last: UpstreamError? = failure.map { giveUp(dial.address, for: exchange, $0) }
+        if !connect(exchange, after: last) { waitAhead(exchange) }
     }
 
     /// Uses `connection` for the next request, or keeps it.
@@ -246,15 +317,24 @@ final class UpstreamPool {
 
     private func setWaitingTimer() {
         guard waitingTimer == nil, let first = waiting.first else { return }
-        waitingTimer = loop.schedule(at: first.deadline) { [weak self] in
+        let end: Instant = min(deadline(of: first), loop.now + shared.settings.waitingTime)
+        waitingTimer = loop.schedule(at: end) { [weak self] in
             guard let self else { return }
-            self.waitingTimer = nil
-            while let first = self.waiting.first, first.deadline <= self.loop.now {
-                let isNameless = self.shared.addresses.isEmpty
-                self.fail(first, isNameless ? .unreachable("its name is unknown") : .overloaded)
+            waitingTimer = nil
+            while let first = waiting.first, deadline(of: first) <= loop.now {
+                let isNameless: Bool = shared.addresses.isEmpty
+                fail(first, isNameless ? .unreachable("its name is unknown") : .overloaded)
             }
-            self.setWaitingTimer()
+            setWaitingTimer()
         }
+    }
+
+    /// Behind a short queue of the upstream, a request may wait as long as within a long one.
+    private func deadline(of exchange: UpstreamExchange) -> Instant {
+        let time: Duration = shared.settings.waitingTime
+        guard pace.unanswered > 0 else { return exchange.start + time }
+        return exchange.start
+            + max(time, exchange.request.timeout ?? shared.settings.limits.headTime)
     }
 
     // MARK: The name
@@ -285,7 +365,9 @@ final class UpstreamPool {
 
     func stop() {
         guard !exchange(&isStopped, with: true) else { return }
-        for exchange in waiting + connections.values.compactMap(\.exchange) {
+        for exchange in waiting + dials.values.map(\.exchange)
+            + connections.values.compactMap(\.exchange)
+        {
             fail(exchange, .stopped)
         }
         closeIdle()

@@ -52,6 +52,13 @@ package struct StreamSocket: ~Copyable, Sendable {
     /// For `EventLoop.register`.
     package var number: Int32 { descriptor.number }
 
+    /// Whether the attempt to connect has succeeded; on loopback that is so at once.
+    package var isConnected: Bool {
+        var address = sockaddr()
+        var size = socklen_t(MemoryLayout<sockaddr>.size)
+        return getpeername(descriptor.number, &address, &size) == 0
+    }
+
     /// Sends small writes at once instead of waiting for more (`TCP_NODELAY`).
     package borrowing func setNoDelay() {
         // Fails only for sockets other than TCP, which do not delay.

@@ -220,6 +220,33 @@ import Testing
         }
     }
 
+    @Test func `a server with a short queue gets only a few dials at once`() async throws {
+        let gate = DispatchSemaphore(value: 0)
+        let server = try ScriptedServer(backlog: 2, gate: gate) { peer, _ in
+            _ = try peer.head()
+            try peer.send("HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\nhi")
+        }
+        try await withClient(of: server.url, { $0.connectTime = .seconds(600) }) { client in
+            let all = (0..<100).map { Asked(client, get: "/\($0)") }
+            // Three are in the queue, and four are unanswered and dialled anew.
+            try eventually { client.statistics.waiting == 93 && client.statistics.connects > 7 }
+            gate.signal()
+            for asked in all { try await asked.ends() }
+            #expect(client.statistics.connectFailures == 0)
+        }
+    }
+
+    @Test func `requests behind unanswered dials are given up with them`() async throws {
+        let gate = DispatchSemaphore(value: 0)
+        defer { gate.signal() }
+        let server = try ScriptedServer(backlog: 0, gate: gate) { _, _ in }
+        try await withClient(of: server.url, { $0.connectTime = .milliseconds(200) }) { client in
+            let all = (0..<50).map { Asked(client, get: "/\($0)") }
+            for asked in all.dropFirst() { try await asked.ends(with: .connectTimeout) }
+            try eventually { client.statistics.open == 1 }
+        }
+    }
+
     @Test func `a name is looked up`() async throws {
         let server = try ScriptedServer { peer, _ in
             _ = try peer.head()

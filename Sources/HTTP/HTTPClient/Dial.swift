@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import Reactor
+import TLS
+
+/// A connection to the upstream while it is being made, with its TLS handshake.
+final class Dial: ReadinessHandler, DeadlineHandler {
+    enum Outcome: ~Copyable {
+        case connected(StreamSocket, TLSStream?)
+        /// The upstream's system has not answered within the patience.
+        case unanswered
+        case failed(UpstreamError)
+    }
+
+    let exchange: UpstreamExchange
+    let address: SocketAddress
+    private let pool: UpstreamPool
+    /// `nil` once the dial has ended.
+    private var socket: StreamSocket?
+    private let descriptor: Int32
+    private var tls: TLSStream?
+    private let start: Instant
+    private var timer: TimerID?
+    /// Whether `DialPace` counts the dial as unanswered.
+    private(set) var isPaced: Bool
+
+    /// A dial with `patience` is paced; any other has the whole time to connect.
+    init(
+        _ socket: consuming StreamSocket,
+        for exchange: UpstreamExchange,
+        of pool: UpstreamPool,
+        patience: Duration?
+    ) throws(Errno) {
+        self.exchange = exchange
+        self.pool = pool
+        address = socket.peer
+        descriptor = socket.number
+        self.socket = consume socket
+        start = pool.loop.now
+        isPaced = patience != nil
+        try pool.loop.register(descriptor, for: .write, handler: self)
+        setTimer(to: patience ?? pool.shared.settings.connectTime)
+    }
+
+    private func setTimer(to time: Duration) {
+        timer.take().map(pool.loop.cancel)
+        timer = pool.loop.schedule(at: start + time, for: self)
+    }
+
+    func ready(_ readiness: Readiness) {
+        guard socket != nil else { return }
+        if Swift.exchange(&isPaced, with: false) {
+            setTimer(to: pool.shared.settings.connectTime)
+            pool.noteAnswer(after: pool.loop.now - start)
+        }
+        guard !readiness.contains(.hangUp) || tls != nil else {
+            let words: String? = socket?.pendingError()?.description
+            return fail(.unreachable(words ?? "the connection was not made"))
+        }
+        guard isSecured(), let socket = takeSocket() else { return }
+        pool.end(self, with: .connected(socket, tls))
+    }
+
+    /// Carries the TLS handshake on, if there is one; returns whether it is complete.
+    private func isSecured() -> Bool {
+        guard let trust = pool.shared.settings.trust,
+            case .tls(let host, _) = pool.shared.settings.address
+        else { return true }
+        do throws(Errno) {
+            if tls == nil { tls = try trust.connect(on: descriptor, to: host) }
+            switch tls?.shakeHands() {
+            case .done: return true
+            case .wantsRead: try pool.loop.modify(descriptor, for: .read)
+            case .wantsWrite: try pool.loop.modify(descriptor, for: .write)
+            case .lost, .plainText, nil:
+                fail(.unreachable("it closed the connection in the TLS handshake"))
+            case .failed: fail(.unreachable("the TLS handshake failed: \(tls?.problem ?? "")"))
+            }
+        } catch {
+            fail(.unreachable(error.description))
+        }
+        return false
+    }
+
+    func deadlineHasCome() {
+        timer = nil
+        guard isPaced else { return fail(.connectTimeout) }
+        // After a long turn, the answer may be there before its event.
+        guard socket?.isConnected != true else { return ready(.write) }
+        close()
+        pool.end(self, with: .unanswered)
+    }
+
+    private func fail(_ error: UpstreamError) {
+        close()
+        pool.end(self, with: .failed(error))
+    }
+
+    func close() { _ = takeSocket() }
+
+    private func takeSocket() -> StreamSocket? {
+        timer.take().map(pool.loop.cancel)
+        if socket != nil { pool.loop.deregister(descriptor) }
+        return socket.take()
+    }
+}
