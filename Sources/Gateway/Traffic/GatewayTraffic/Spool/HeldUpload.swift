@@ -119,8 +119,7 @@ final class HeldUpload: StreamedListener {
             if whenOver != nil { return keep(bytes) }
         case .end(let trailers):
             isComplete = true
-            let hasLength: Bool =
-                RequestFilter.trailers(trailers, after: head).isEmpty && received > 0
+            let hasLength: Bool = RequestFilter.trailers(trailers, after: head).isEmpty
             handOver(length: hasLength ? received : nil)
             if let spool { return spool.close(trailers: trailers) }
         case .overdue where whenOver != nil:
