@@ -11,6 +11,8 @@ final class FrameObserver {
     final class Stream {
         var content = OutgoingContent()
         var isCancelled: Bool = false
+        /// `nil` once the driver has heard of the request.
+        var unannounced: RequestSummary? = RequestSummary()
     }
 
     private let limits: HTTPLimits
@@ -120,18 +122,26 @@ final class FrameObserver {
     // MARK: Receiving
 
     private func beginBlock(_ frame: nghttp2_frame) {
-        block = FieldBlock()
+        dropBlock()
         blockStart = now
         blockStream = frame.hd.stream_id
         work += HTTP2Limits.blockWork
         if frame.headers.cat == NGHTTP2_HCAT_REQUEST { streams[frame.hd.stream_id] = Stream() }
     }
 
+    /// Ends the present block, whose request may have been refused in its midst.
+    private func dropBlock() {
+        guard blockStart.take() != nil else { return }
+        if let stream = streams[blockStream], stream.unannounced != nil {
+            stream.unannounced = block.summary
+        }
+        block = FieldBlock()
+    }
+
     private func add(_ name: FieldBlock.Bytes, _ value: FieldBlock.Bytes) -> Int32 {
         work += name.count + value.count
         guard block.add(name, value, within: limits) else {
-            blockStart = nil
-            block = FieldBlock()
+            dropBlock()
             return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE.rawValue
         }
         isPaused = work > HTTP2Limits.work
@@ -151,8 +161,8 @@ final class FrameObserver {
         let id: StreamID = frame.hd.stream_id
         switch frame.kind {
         case NGHTTP2_HEADERS:
-            blockStart = nil
-            end(exchange(&block, with: FieldBlock()), frame, in: session)
+            endBlock(frame, in: session)
+            dropBlock()
         case NGHTTP2_DATA where frame.has(NGHTTP2_FLAG_END_STREAM):
             events.append(.end(id, trailers: HeaderFields()))
         case NGHTTP2_RST_STREAM:
@@ -170,7 +180,7 @@ final class FrameObserver {
         }
     }
 
-    private func end(_ block: FieldBlock, _ frame: nghttp2_frame, in session: OpaquePointer?) {
+    private func endBlock(_ frame: nghttp2_frame, in session: OpaquePointer?) {
         let id: StreamID = frame.hd.stream_id
         let hasBody: Bool = !frame.has(NGHTTP2_FLAG_END_STREAM)
         guard frame.headers.cat == NGHTTP2_HCAT_REQUEST else {
@@ -182,11 +192,12 @@ final class FrameObserver {
         ignorePriority(of: id, in: session)
         do throws(FieldBlock.Failure) {
             let head: RequestHead = try block.head(hasBody: hasBody, within: limits)
-            events.append(.request(id, .success(head), hasBody: hasBody))
+            events.append(.request(id, head, hasBody: hasBody))
         } catch {
             guard case .refused(let fault) = error else { return refuse(id, in: session) }
-            events.append(.request(id, .failure(fault), hasBody: hasBody))
+            events.append(.faulty(id, block.summary, fault))
         }
+        streams[id]?.unannounced = nil
     }
 
     /// Has all streams take turns; by the client's priorities, a download could stop the others.
@@ -223,7 +234,7 @@ final class FrameObserver {
     }
 
     private func close(_ id: StreamID) {
-        if id == blockStream { blockStart = nil }
+        if id == blockStream { dropBlock() }
         guard let stream = streams.removeValue(forKey: id) else { return }
         unsentCount -= stream.content.count
         events.append(.closed(id, isCancelled: stream.isCancelled))
@@ -240,6 +251,7 @@ final class FrameObserver {
             else { return }
             events.append(.answeredEarly(id))
         case NGHTTP2_RST_STREAM:
+            reportRefusal(of: id, frame.rst_stream.error_code)
             let isProvoked: Bool =
                 frame.rst_stream.error_code != NGHTTP2_NO_ERROR.rawValue
                 && streams[id]?.content.ending == nil
@@ -251,6 +263,16 @@ final class FrameObserver {
                 nghttp2_submit_ping(session, 0, nil)
             }
         default: break
+        }
+    }
+
+    private func reportRefusal(of id: StreamID, _ code: UInt32) {
+        if id == blockStream { dropBlock() }
+        if let summary = streams[id]?.unannounced {
+            events.append(.refused(summary, .malformed))
+        } else if streams[id] == nil, code == StreamReset.refused.rawValue {
+            // libnghttp2 does not pass on the fields of a stream beyond the announced number.
+            events.append(.refused(RequestSummary(), .refused))
         }
     }
 

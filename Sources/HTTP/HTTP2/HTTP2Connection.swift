@@ -13,7 +13,11 @@ package final class HTTP2Connection {
 
     package enum Event {
         /// `hasBody` says that `end` follows, though perhaps without content.
-        case request(StreamID, Result<RequestHead, HTTPFault>, hasBody: Bool)
+        case request(StreamID, RequestHead, hasBody: Bool)
+        /// The request needs the response that it would get over HTTP/1.1.
+        case faulty(StreamID, RequestSummary, HTTPFault)
+        /// A stream has been reset in place of `request`.
+        case refused(RequestSummary, StreamReset)
         /// A piece of a request's body; its window stays used until `consume`.
         case content(StreamID, [UInt8])
         case end(StreamID, trailers: HeaderFields)

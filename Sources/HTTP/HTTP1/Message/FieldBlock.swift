@@ -2,6 +2,20 @@
 
 import TextForms
 
+/// Names a request in a log; the parts that have not arrived are `nil`.
+package struct RequestSummary: Sendable {
+    package var method: String?
+    package var host: String?
+    /// Without the query, which may hold secrets.
+    package var path: String?
+
+    package init(method: String? = nil, host: String? = nil, path: String? = nil) {
+        self.method = method
+        self.host = host
+        self.path = path
+    }
+}
+
 /// Collects the decoded fields of a header block of HTTP/2, and makes a request's head of them.
 ///
 /// The fields become the text of an HTTP/1.1 head, which the same parser reads. So both versions
@@ -33,9 +47,12 @@ package struct FieldBlock {
     ///
     /// One byte can stand for a field of 4 KiB, so the limits must hold before the block has ended.
     package mutating func add(_ name: Bytes, _ value: Bytes, within limits: HTTPLimits) -> Bool {
-        size += name.count + value.count
         let isPseudo: Bool = name.first == UInt8(ascii: ":")
-        if !isPseudo { count += 1 }
+        // A browser sends each cookie by itself, where HTTP/1.1 has one line for all.
+        let isCookie: Bool = name.count == 6 && name.elementsEqual("cookie".utf8)
+        let continuesLine: Bool = isCookie && !cookies.isEmpty
+        size += (continuesLine ? 2 : name.count) + value.count
+        if !isPseudo, !continuesLine { count += 1 }
         let room: Int = limits.fieldBytes + limits.requestLineBytes
         if count > limits.fields { fail(.refused(.tooManyFields(limit: limits.fields))) }
         if size > room { fail(.refused(.fieldsTooLarge(limit: limits.fieldBytes))) }
@@ -52,7 +69,7 @@ package struct FieldBlock {
         case 7 where name.elementsEqual(":scheme".utf8): check(scheme: value)
         case 10 where name.elementsEqual(":authority".utf8): add(authority: value)
         case 4 where name.elementsEqual("host".utf8): add(authority: value)
-        case 6 where name.elementsEqual("cookie".utf8):
+        case _ where isCookie:
             // RFC 9113 §8.2.3
             if !cookies.isEmpty { cookies += "; ".utf8 }
             cookies += value
@@ -119,6 +136,18 @@ package struct FieldBlock {
         } catch {
             throw .refused(error)
         }
+    }
+
+    /// What the block says of its request so far, however malformed.
+    package var summary: RequestSummary {
+        func text(_ bytes: ArraySlice<UInt8>) -> String? {
+            bytes.isEmpty ? nil : String(decoding: bytes, as: UTF8.self)
+        }
+        return RequestSummary(
+            method: text(method[...]),
+            host: text(authority?[...] ?? []),
+            path: text(path.prefix { $0 != UInt8(ascii: "?") })
+        )
     }
 
     /// Makes trailers of the block; `nil` if they are malformed or beyond the limits.

@@ -74,6 +74,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     }
 
     private var now: Instant { server.loop.now }
+    var responder: StreamResponder { StreamResponder(connection, socket, server) }
     private var isClosed: Bool { if case .closed = phase { true } else { false } }
 
     // MARK: Reading
@@ -110,8 +111,12 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         for event in connection.takeEvents() where !isClosed {
             switch event {
             case .request(let id, let head, let hasBody):
-                // A request that was reset within the same bytes costs no work.
-                if connection.isOpen(id) { begin(id, head, hasBody: hasBody) }
+                if begin(id) { open(id, head, hasBody: hasBody) }
+            case .faulty(let id, let request, let fault):
+                guard begin(id) else { break }
+                let metadata: RequestMetadata = server.begin(refusing: fault, of: socket.peer)
+                responder.refuse(id, request, with: ServerProblem(fault), metadata)
+            case .refused(let request, let cause): responder.report(request, .reset(cause))
             case .content(let id, let content):
                 lastContent = now
                 streams[id]?.receive(content)
@@ -135,35 +140,31 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
 
     // MARK: Requests
 
-    private func begin(_ id: StreamID, _ result: Result<RequestHead, HTTPFault>, hasBody: Bool) {
+    /// Returns false for a request that was reset within the same bytes, which costs no work.
+    private func begin(_ id: StreamID) -> Bool {
+        guard connection.isOpen(id) else { return false }
         isNew = false
         lastStream = now
         if server.closesAfterResponsesSince != nil { closeAfterResponse() }
-        switch result {
-        case .success(let head): begin(id, head, hasBody: hasBody)
-        case .failure(let fault):
-            let metadata: RequestMetadata = server.begin(refusing: fault, of: socket.peer)
-            respond(server.router.problem(ServerProblem(fault)), to: .get, on: id, metadata)
-        }
+        return true
     }
 
-    private func begin(_ id: StreamID, _ head: RequestHead, hasBody: Bool) {
-        guard !head.fields.logsInConnection else { return connection.reset(id, .needsHTTP1) }
+    private func open(_ id: StreamID, _ head: RequestHead, hasBody: Bool) {
+        guard !head.fields.logsInConnection else { return responder.refuse(id, head, .needsHTTP1) }
         // Handlers may still work for streams that were reset.
         guard permits.value < 2 * HTTP2Limits.streams else {
             server.counters.count { $0.http2StreamsRefused += 1 }
-            return connection.reset(id, .refused)
+            return responder.refuse(id, head, .refused)
         }
         let routed: RoutedRequest = server.dispatch(head, from: socket)
         let metadata: RequestMetadata = server.begin(routed)
         guard case .pass(let handler) = routed.step else {
             server.countDeparture(metadata)
-            return connection.reset(id, .needsHTTP1)
+            return responder.refuse(id, head, .needsHTTP1)
         }
-        if let refusal = server.context.quota.refusal(ofStreamOf: socket.peer) {
+        if let problem = server.context.quota.refusal(ofStreamOf: socket.peer) {
             server.counters.count { $0.http2StreamsRefused += 1 }
-            respond(server.router.problem(refusal), to: head.method, on: id, metadata)
-            return
+            return responder.refuse(id, RequestSummary(head), with: problem, metadata)
         }
         let permit = StreamPermit(of: socket.peer, in: server.context.quota, permits)
         let stream = HTTP2Stream(id, head, of: self, permit)
@@ -183,42 +184,6 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         )
         stream.begin(handler(request, remote), metadata, hasBody: hasBody)
         hasChanged(stream)
-    }
-
-    /// Sends a complete response; returns whether it has content.
-    @discardableResult
-    func respond(
-        _ response: Response,
-        to method: HTTPMethod,
-        on id: Int32,
-        _ metadata: RequestMetadata
-    )
-        -> Bool
-    {
-        var response: Response = response
-        response.forbidCaching()
-        let body: [UInt8] = response.body
-        guard begin(response, length: body.count, to: method, on: id, metadata) else {
-            return false
-        }
-        connection.write(body[...], on: id)
-        connection.end(id, trailers: HeaderFields())
-        return true
-    }
-
-    /// Sends the head of a response; returns whether content follows.
-    func begin(
-        _ head: Response,
-        length: Int?,
-        to method: HTTPMethod,
-        on id: Int32,
-        _ metadata: RequestMetadata
-    ) -> Bool {
-        server.count(head.status, bytes: length ?? 0, metadata, to: socket)
-        let hasContent: Bool = head.status.allowsContent && method != .head && length != 0
-        let fields: HeaderFields = server.response(head, metadata).allFields(length: length)
-        connection.respond(on: id, head.status, fields, hasContent: hasContent)
-        return hasContent
     }
 
     func perform(_ number: UInt64, _ actions: [StreamedExchange.Action]) {
@@ -324,7 +289,8 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         switch phase {
         case .serving where isIdle:
             server.counters.count { $0.idleTimeouts += 1 }
-            announceGoaway()
+            // A client that reads this only with its next request learns that it may repeat that.
+            sendLastGoaway()
         case .leaving(let end) where end <= now: sendLastGoaway()
         case .finishing where isIdle: return close(.stalled)
         case .lingering(let end) where end <= now: return close(.closed)

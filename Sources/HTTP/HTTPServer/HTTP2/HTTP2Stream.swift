@@ -156,7 +156,7 @@ final class HTTP2Stream: ExchangeOwner {
             exchange.hasBegun = true
             exchange.deadline = nil
             response.isProxied = true
-            let hasContent: Bool = session.begin(
+            let hasContent: Bool = session.responder.begin(
                 response,
                 length: length,
                 to: head.method,
@@ -178,7 +178,7 @@ final class HTTP2Stream: ExchangeOwner {
     }
 
     private func respond(_ response: Response, _ metadata: RequestMetadata) {
-        guard session.respond(response, to: head.method, on: id, metadata) else { return }
+        guard session.responder.respond(response, to: head.method, on: id, metadata) else { return }
         unsent = response.body.count
         lastSent = now
     }
@@ -254,32 +254,5 @@ final class HTTP2Stream: ExchangeOwner {
         if !exchange.hasBegun { server.countDeparture(exchange.metadata) }
         exchange.leave(departure)
         self.exchange = nil
-    }
-}
-
-/// Counts one stream against the limits, until the stream and its handler have both let go of it.
-///
-/// So a client gains nothing by a reset while the work for its stream goes on.
-final class StreamPermit {
-    /// The permits of one connection.
-    final class Count {
-        fileprivate(set) var value: Int = 0
-    }
-
-    private let count: Count
-    private let quota: any ConnectionQuota
-    private let peer: SocketAddress
-
-    /// Call this when the quota has counted the stream.
-    init(of peer: SocketAddress, in quota: any ConnectionQuota, _ count: Count) {
-        self.peer = peer
-        self.quota = quota
-        self.count = count
-        count.value += 1
-    }
-
-    deinit {
-        count.value -= 1
-        quota.release(streamOf: peer)
     }
 }

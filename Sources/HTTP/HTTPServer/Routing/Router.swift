@@ -21,6 +21,8 @@ package struct Router: Sendable {
     /// The number of malformed requests.
     static let malformed = 1
 
+    package var whenStreamIsRefused: (@Sendable (RefusedStream) -> Void)?
+
     /// Renders the errors of the server itself, by default as a line of plain text.
     package var problem: @Sendable (ServerProblem) -> Response = { problem in
         Response(

@@ -140,6 +140,7 @@ package final class PublicRoute: Sendable {
         router.problem = { .bare($0.status) }
         router.onEverything("public") { self.serve($0, $1, redirect) }
         router.admission = { self.admits($0) ? nil : .bare(.notFound) }
+        router.whenStreamIsRefused = { [monitor] in monitor.note(RequestRecord($0)) }
         return router
     }
 

@@ -49,6 +49,12 @@ struct AccessLineFormat: Sendable {
             put(#","method":""#, request.method.name, &line)
             put(#","path":""#, request.rawPath, &line, limit: pathBytes)
             put(#","requestId":""#, request.id, &line)
+        case .refusedStream(let stream):
+            put(#","client":""#, host(stream.client), &line, limit: nameBytes)
+            line.put(#","scheme":"https","protocol":"HTTP/2""#)
+            put(#","host":""#, stream.request.host, &line)
+            put(#","method":""#, stream.request.method, &line)
+            put(#","path":""#, stream.request.path, &line, limit: pathBytes)
         case .connection(let client):
             put(#","client":""#, host(client), &line, limit: nameBytes)
             line.put(#","scheme":"tcp""#)

@@ -12,6 +12,7 @@ import ServiceRouting
 struct RequestRecord: Sendable {
     enum Subject: Sendable {
         case request(Request)
+        case refusedStream(RefusedStream)
         case connection(from: SocketAddress)
     }
 
@@ -55,6 +56,13 @@ struct RequestRecord: Sendable {
     var isCounted: Bool = false
 
     init(_ subject: Subject) { self.subject = subject }
+
+    init(_ stream: RefusedStream) {
+        subject = .refusedStream(stream)
+        status = stream.status.map { Int($0.code) }
+        error = "stream-refused"
+        reason = FailureReason(stream.sentence)
+    }
 
     mutating func leave(_ departure: ClientEnd?) {
         error = Self.clientLeft
