@@ -34,14 +34,16 @@ def read_fields(stream: BinaryIO) -> dict[str, str] | None:
 
 
 def read_body(stream: BinaryIO, fields: dict[str, str], until_close: bool) -> tuple[bytes, bool]:
-    """Returns the content, and whether it is whole."""
+    """Returns the content, and whether it is whole; adds the trailers to the fields."""
     got = b""
     try:
         if "transfer-encoding" in fields:
             while size := int(stream.readline().split(b";")[0], 16):
                 got += stream.read(size)
                 stream.readline()
-            return got, read_fields(stream) is not None
+            trailers = read_fields(stream)
+            fields |= {f"trailer {name}": value for name, value in (trailers or {}).items()}
+            return got, trailers is not None
         if "content-length" in fields:
             size = int(fields["content-length"].split()[0])
             got = stream.read(size)

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Sends each exchange through all proxies, and finds where pingd differs from all the others."""
+"""Sends each exchange through all proxies, and finds where pingd differs from all the others,
+or from itself with the other version of HTTP."""
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from application import Application
@@ -23,6 +25,9 @@ REASONS: dict[str, Callable[[Exchange, str, Any, Any], bool]] = {
         lambda plan, side, own, theirs: side == "client" and plan.breaks == "resets"
         and plan.framing == "close" and (own[1], theirs[1]) == ("broken", "wrong"),
 }
+# Fields that differ from request to request, or belong to one version's framing.
+OWN_FIELDS = ("date", "x-request-id")
+FRAMING = (":status", "connection", "keep-alive", "transfer-encoding")
 
 
 def outcome(application: Application, port: int, plan: Exchange) -> Outcome:
@@ -30,7 +35,29 @@ def outcome(application: Application, port: int, plan: Exchange) -> Outcome:
     seen = visit(port, plan, target)
     # pingd passes every request on, however late; the others drop some.
     noted.arrived.wait(10 if port in OWN.values() else 1)
-    return {"client": seen, "application": tuple(noted.requests)}
+    outcome = {"client": seen, "application": tuple(noted.requests)}
+    if port in OWN.values():
+        outcome["client's fields"] = without(getattr(seen, "fields", {}), OWN_FIELDS + FRAMING)
+        outcome["application's fields"] = without(noted.fields, OWN_FIELDS)
+    return outcome
+
+
+def without(fields: dict[str, str], names: tuple[str, ...]) -> tuple[tuple[str, str], ...]:
+    return tuple(sorted(pair for pair in fields.items() if pair[0] not in names))
+
+
+def versions_differ(application: Application, plan: Exchange, own: dict[str, Outcome]) -> set[str]:
+    """Repeats an exchange over TLS with the other version, which must change nothing."""
+    if plan.upgrades or plan.ending == "half-closes":
+        return set()
+    differences = set()
+    for name, port in OWN.items():
+        old, new = (own[name] if plan.protocol == protocol else
+                    outcome(application, port, replace(plan, protocol=protocol))
+                    for protocol in ("tls", "h2"))
+        differences |= {f"{name}: the {side}: {new[side]} with HTTP/2, and otherwise {old[side]}"
+                        for side in old if old[side] != new[side]}
+    return differences
 
 
 def wrongs(plan: Exchange, own: Outcome) -> list[str]:
@@ -57,7 +84,7 @@ def compare_once(application: Application, plan: Exchange) -> tuple[list[str], s
     own = {name: outcome(application, port, plan) for name, port in OWN.items()}
     theirs = [outcome(application, port, plan) for port in PEERS.values()]
     wrong = [f"{name}: {text}: {seen}" for name, seen in own.items() for text in wrongs(plan, seen)]
-    differences, reasons = set(), set()
+    differences, reasons = versions_differ(application, plan, own), set()
     for side, agreed in theirs[0].items():
         if any(other[side] != agreed for other in theirs):
             continue

@@ -2,6 +2,7 @@
 """Clients of HTTP/2 that lie, flood or stall, and planned work under their load."""
 
 import contextlib
+import json
 import re
 import signal
 import struct
@@ -11,6 +12,7 @@ import urllib.request
 from collections.abc import Callable
 from pathlib import Path
 
+import honest
 from application import Application
 from exchanges import Exchange
 from fronts import OWN, Fronts
@@ -41,8 +43,20 @@ def flood(client: Http2Client, frames: bytes) -> None:
         client.read()
 
 
-def malformed_requests(application: Application, _: Fronts) -> None:
-    """Each is reset or refused, reaches no application, and leaves its connection in use."""
+def refusals_in_log(fronts: Fronts, name: str, expected: int) -> list[dict[str, object]]:
+    """Waits for that many lines about refused streams."""
+    for _ in range(200):
+        lines = (fronts.folder / f"{name}.access").read_text().split("\n")[:-1]
+        found = [json.loads(line) for line in lines if '"stream-refused"' in line]
+        if len(found) >= expected:
+            break
+        time.sleep(0.05)
+    assert len(found) == expected, found
+    return found
+
+
+def malformed_requests(application: Application, fronts: Fronts) -> None:
+    """Each is refused and logged, reaches no application, and leaves its connection in use."""
     client = Http2Client(PORT)
     target, noted = application.expect(Exchange())
     for options, *fields in (
@@ -58,6 +72,8 @@ def malformed_requests(application: Application, _: Fronts) -> None:
                                           **{k: v for k, v in options.items() if k != "target"}))
         assert stream.reset == PROTOCOL_ERROR or stream.status == 400, (options, fields, stream)
     assert client.wait(client.begin(target, ("authorization", "NTLM x"))).reset == HTTP_1_1_REQUIRED
+    logged = refusals_in_log(fronts, "near", len(client.streams))
+    assert (logged[0]["host"], logged[0]["path"]) == (HOST, target), logged[0]
     grpc = client.wait(client.begin(target, ("content-type", "application/grpc"), method="POST"))
     assert "forward" in grpc.fields["grpc-message"]
     assert not noted.requests
@@ -88,7 +104,8 @@ def large_heads(application: Application, _: Fronts) -> None:
     client = Http2Client(PORT)
     target, noted = application.expect(Exchange())
     assert client.wait(client.begin(target, *[("x", "y" * 3_000)] * 30)).status == 431
-    assert client.wait(client.begin(target, *[("cookie", "a=1")] * 250)).status == 431
+    assert client.wait(client.begin(target, *[("x", "y")] * 250)).status == 431
+    assert client.wait(client.begin(target, *[("cookie", "a=1")] * 20_000)).status == 431
     assert client.wait(client.begin(target, *[("x", "y" * 3_000)] * 10_000)).reset is not None
     assert not noted.requests
     assert client.wait(client.begin(target, *[("x", "y" * 3_000)] * 20)).status == 200
@@ -158,6 +175,7 @@ def streams_of_an_address(application: Application, fronts: Fronts) -> None:
     for _ in range(5):
         client.begin("/", method="POST", has_body=True)
     assert client.wait(client.begin("/")).status == 503
+    assert refusals_in_log(fronts, "strict", 1)[0]["status"] == 503
     client.h2.reset_stream(1, CANCEL)
     assert client.wait(client.begin("/")).status == 200
 
@@ -219,7 +237,7 @@ def slow_link(application: Application) -> list[str]:
 
 SCENARIOS: tuple[Callable[[Application, Fronts], None], ...] = (
     malformed_requests, wrong_lengths, large_heads, resets, floods, stalled_streams,
-    streams_of_an_address, early_response, stop)
+    streams_of_an_address, early_response, stop, *honest.SCENARIOS)
 
 
 def peak_memory(fronts: Fronts) -> int:

@@ -6,6 +6,10 @@ from dataclasses import dataclass
 
 # A body that would be a second request if a proxy lost track of its length.
 FILLER = b"GET /smuggled HTTP/1.1\r\nHost: shop.test\r\n\r\n"
+# What real clients send, though a strict reader may refuse it.
+ODD_FIELDS = (("user-agent", "a (b) "), ("authorization", "Bearer "), ("x-empty", ""),
+              ("x-space", "\t a  b "), ("x-name", "Zo\xeb"), ("x-twice", "1"), ("x-twice", "2"),
+              ("cookie", "a=1; b=2"), ("te", "trailers"), ("x_alias", "1"), ("x-long", "y" * 4_000))
 SIZES = (1, 2, 100, 1_500, 1_500, 16_384, 61_441, 70_000, 300_000)
 
 
@@ -25,6 +29,7 @@ class Exchange:
     protocol: str = "plain"  # or tls, h2
     method: str = "GET"
     query: str = ""
+    fields: tuple[tuple[str, str], ...] = ()
     request_framing: str = "none"  # or length, chunks
     request_size: int = 0
     expects_continue: bool = False
@@ -47,7 +52,7 @@ class Exchange:
 
     def __str__(self) -> str:
         usual = vars(Exchange())
-        return " ".join(f"{key}={value}" for key, value in vars(self).items()
+        return " ".join(f"{key}={str(value)[:200]}" for key, value in vars(self).items()
                         if value != usual[key])
 
 
@@ -65,15 +70,15 @@ def draw(seed: int) -> Exchange:
                             "OPTIONS", "PROPFIND"))
     has_body = chance.random() < (0.9 if method[0] == "P" else 0.1)
     request_framing = chance.choice(("length", "length", "chunks")) if has_body else "none"
-    request_size = chance.choice(SIZES) if has_body else 0
+    request_size = chance.choice((0, *SIZES)) if has_body else 0
     endings = ["closes", "breaks-download"] + ["half-closes"] * (protocol == "plain")
     ending = rarely(*endings, *["breaks-upload"] * 2 * (request_size > 1), usual="waits")
     framing = chance.choice(("length", "length", "chunks", "close"))
     flaws = {"length": ["length-twice"], "chunks": ["chunk-space"], "close": []}[framing]
     return Exchange(
         protocol, method, rarely("?a=1&b=%20", "?q=[1]|{2}", "?", "?a=100%", "/a%2Fb;c=1"),
-        request_framing, request_size,
-        expects_continue=has_body and ending == "waits" and chance.random() < 0.15,
+        tuple(chance.sample(ODD_FIELDS, rarely(1, 3, 6, usual=0))), request_framing, request_size,
+        expects_continue=request_size > 0 and ending == "waits" and chance.random() < 0.15,
         request_trailers=request_framing == "chunks" and chance.random() < 0.2,
         ending=ending, pauses=chance.random() < 0.2, interim=rarely(100, 103, usual=0),
         status=rarely(201, 204, 206, 301, 304, 404, 418, 500, 503, 600, usual=200),

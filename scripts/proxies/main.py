@@ -4,6 +4,7 @@
 import argparse
 import contextlib
 import random
+import resource
 import shutil
 import subprocess
 import sys
@@ -43,7 +44,10 @@ def main() -> int:
     options = parser.parse_args()
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     # Private addresses have no limit of their own.
-    subprocess.run(["ip", "address", "add", "203.0.113.7/32", "dev", "lo"], check=True)
+    subprocess.run(["ip", "address", "add", "203.0.113.0/24", "dev", "lo"], check=True)
+    # A thousand visitors, and the application's side of their requests.
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     folder = Path(tempfile.mkdtemp(prefix="pingd-proxies-"))
     application = Application(APPLICATION)
     with contextlib.closing(Fronts(options.programs, folder)) as fronts:

@@ -62,10 +62,18 @@ def leave(peer: socket.socket) -> None:
                     return
 
 
+class Answer(tuple):
+    """A `Seen` that also has the response's fields."""
+
+    fields: dict[str, str]
+
+
 def judge(plan: Exchange, status: int, fields: dict[str, str], got: bytes, is_whole: bool) -> Seen:
     if "x-origin" not in fields:
         return status, "of the proxy"
-    return status, state(got, plan.size * plan.has_content, is_whole)
+    answer = Answer((status, state(got, plan.size * plan.has_content, is_whole)))
+    answer.fields = fields
+    return answer
 
 
 def upload(plan: Exchange) -> list[bytes]:
@@ -80,10 +88,11 @@ def request_head(plan: Exchange, target: str) -> bytes:
     lines = [f"{plan.method} {target} HTTP/1.1", f"Host: {host}"]
     lines += {"none": [], "length": [f"Content-Length: {plan.request_size}"],
               "chunks": ["Transfer-Encoding: chunked"]}[plan.request_framing]
+    lines += [f"{name}: {value}" for name, value in plan.fields]
     lines += ["Expect: 100-continue"] * plan.expects_continue
     lines += ["Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 13",
               "Sec-WebSocket-Key: cGluZ2QgcGluZ2QgcGluZw=="] * plan.upgrades
-    return "\r\n".join([*lines, "", ""]).encode()
+    return "\r\n".join([*lines, "", ""]).encode("latin-1")
 
 
 def visit_with_http1(port: int, plan: Exchange, target: str) -> Seen:
@@ -159,7 +168,8 @@ class Http2Client:
               has_body: bool = False, host: str = HOST, scheme: str = "https") -> int:
         number = self.h2.get_next_available_stream_id()
         head = [(":method", method), (":scheme", scheme), (":authority", host), (":path", target)]
-        self.h2.send_headers(number, head + list(fields), end_stream=not has_body)
+        pairs = [(name.encode(), value.encode("latin-1")) for name, value in (*head, *fields)]
+        self.h2.send_headers(number, pairs, end_stream=not has_body)
         self.streams[number] = Stream()
         return number
 
@@ -202,6 +212,8 @@ class Http2Client:
             case h2.events.ResponseReceived():
                 stream.fields = dict(event.headers)
                 stream.status = int(stream.fields[":status"])
+            case h2.events.TrailersReceived():
+                stream.fields |= {f"trailer {name}": value for name, value in event.headers}
             case h2.events.DataReceived():
                 stream.body += event.data
                 if event.data and event.stream_id not in self.stalled:
@@ -224,6 +236,7 @@ def visit_with_http2(port: int, plan: Exchange, target: str) -> Seen:
     with client.peer:
         fields = [("content-length", str(plan.request_size))] * (plan.request_framing == "length")
         fields += [("expect", "100-continue")] * plan.expects_continue
+        fields += plan.fields
         has_body = plan.request_framing != "none"
         number = client.begin(target, *fields, method=plan.method, has_body=has_body)
         if plan.expects_continue:
