@@ -133,7 +133,7 @@ enum SiteRuleText {
                 nextStep: "write \(isName ? pair[0].dropFirst() : "NAME"): \"\""
             )
         }
-        guard pair.count == 2, isName, !pair[0].isEmpty,
+        guard pair.count == 2, isName, !pair[0].isEmpty, !text.hasPrefix(pair[0] + "::"),
             pair[1].utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F })
         else {
             throw SettingError(
@@ -143,7 +143,14 @@ enum SiteRuleText {
                     : #"write it like Cache-Control: "private, no-store", or with "" to remove one"#
             )
         }
-        let header = SiteRule.Header(pair[0], pair[1])
+        if let key = furtherKey(in: pair[1]) {
+            throw SettingError(
+                "\(key) would be a part of the header \(pair[0])",
+                nextStep: "give each key in a rule of its own"
+            )
+        }
+        // No shell or YAML has read the quotation marks within a flag.
+        let header = SiteRule.Header(pair[0], pair[1] == "\"\"" ? "" : pair[1])
         guard !header.isReserved else {
             throw SettingError(
                 "the header \(header.name) is part of how pingd sends a response",
@@ -166,6 +173,14 @@ enum SiteRuleText {
                 nextStep: "use shorter ones"
             )
         }
+    }
+
+    /// A key that follows a header's value; the value's own parameters follow a comma or semicolon.
+    private static func furtherKey(in value: String) -> String? {
+        let words: [String] = value.parts(separatedBy: " ")
+        return zip(words, words.dropFirst()).lazy
+            .filter { !$0.0.hasSuffix(",") && !$0.0.hasSuffix(";") && $0.1.contains("=") }
+            .map { $0.1.part(before: "=") }.first(where: SiteRule.keys.contains)
     }
 
     static func passwords(at path: String) throws(SettingError) -> PasswordFile {
@@ -228,12 +243,23 @@ enum SiteRuleText {
         let values: [(text: String?, line: Int)] =
             switch node.content {
             case .scalar: [(node.value, 0)]
-            case .sequence(let items): items.map { ($0.value, $0.line) }
-            case .mapping(let pairs):
-                pairs.indices.map { (header(at: $0, in: pairs), pairs[$0].key.line) }
+            case .sequence(let items):
+                items.flatMap { item -> [(text: String?, line: Int)] in
+                    guard case .mapping(let pairs) = item.content else {
+                        return [(item.value, item.line)]
+                    }
+                    return headers(pairs)
+                }
+            case .mapping(let pairs): headers(pairs)
             }
         guard !values.contains(where: { $0.text == nil }) else { return nil }
         return values.isEmpty ? [("", 0)] : values.map { ($0.text ?? "", $0.line) }
+    }
+
+    private static func headers(_ pairs: [(key: YAMLNode, value: YAMLNode)])
+        -> [(text: String?, line: Int)]
+    {
+        pairs.indices.map { (header(at: $0, in: pairs), pairs[$0].key.line) }
     }
 
     /// In braces, YAML makes a name without a value of what follows a comma, and of `NAME:VALUE`.
@@ -243,7 +269,7 @@ enum SiteRuleText {
         -> String?
     {
         let (key, value) = pairs[index]
-        guard let name = key.text, let text = value.value else { return nil }
+        guard let name = key.text, let text = value.value else { return key.text }
         let followsComma: Bool = index > 0 && pairs[index - 1].value.line == key.line
         return value.isVoid && (followsComma || name.contains(":")) ? name : "\(name): \(text)"
     }

@@ -71,7 +71,10 @@ extension Daemon {
         -> Bool
     {
         func refuse(_ reason: String) -> Bool {
-            logger.error("a password file was not reloaded", metadata: ["reason": "\(reason)"])
+            logger.error(
+                "a password file was not reloaded",
+                metadata: ["reason": "\(reason)", "effect": "its former users can still log in"]
+            )
             return false
         }
         var next: Configuration = current
