@@ -22,7 +22,10 @@ import Wire
             "b.test/api": "api",
         ]
         .compactMap { place, name in ServiceName(name).flatMap { Publication(place, service: $0) } }
-        return SiteTable(settings) { ServiceRoute($0, StreamLimit()) }
+        return SiteTable(
+            settings,
+            .init(route: { ServiceRoute($0, StreamLimit()) { _ in false } }, tally: SiteTally.init)
+        )
     }()
 
     private func result(_ host: String, _ path: String) -> String {

@@ -7,13 +7,19 @@ package struct InstanceKey: Hashable, Sendable {
     package let member: String
     /// `nil` if the member chooses the instance.
     package let id: InstanceID?
-    /// The hash of both; each request looks its instance up in several tables.
-    private let digest: Int
+    /// The hash of both.
+    let digest: Int
+    /// Where a `Balancer` has its record of the instance; no part of the key's value.
+    package internal(set) var slot: Int = .max
 
     package init(_ member: String, _ id: InstanceID? = nil) {
         self.member = member
         self.id = id
         digest = member.hashValue ^ id.hashValue
+    }
+
+    package static func == (one: InstanceKey, other: InstanceKey) -> Bool {
+        one.digest == other.digest && one.member == other.member && one.id == other.id
     }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(digest) }
@@ -22,7 +28,7 @@ package struct InstanceKey: Hashable, Sendable {
 /// The instances of one service that may get requests, prepared for the draws of a `Balancer`.
 package struct Candidates: Sendable {
     package struct Instance: Equatable, Sendable {
-        package let key: InstanceKey
+        package fileprivate(set) var key: InstanceKey
         let weight: Int
         /// When the instance became healthy; another value ends its ejection.
         let since: Int64
@@ -39,7 +45,7 @@ package struct Candidates: Sendable {
     }
 
     /// The heaviest first.
-    package let all: [Instance]
+    package private(set) var all: [Instance]
     /// The instances whose checks time out.
     package private(set) var stalled: Set<InstanceKey> = []
     /// The ranges of `all` with equal weights, each with the sum of all weights up to its end.
@@ -74,6 +80,10 @@ package struct Candidates: Sendable {
 
     package var isEmpty: Bool { all.isEmpty }
 
+    mutating func assignSlots(_ slot: (InstanceKey) -> Int) {
+        for index in all.indices { all[index].key.slot = slot(all[index].key) }
+    }
+
     /// Returns the matching instances, or all if none matches.
     package func preferring(_ matches: (Instance) -> Bool) -> Candidates {
         let preferred: [Instance] = all.filter(matches)
@@ -84,17 +94,17 @@ package struct Candidates: Sendable {
         Candidates(all.filter { !tried.contains($0.key) })
     }
 
-    /// Draws an instance by weight, and a rival of the same weight if there is one.
+    /// Draws the index of an instance by weight, and of a rival of the same weight if there is one.
     ///
     /// A rival of another weight would shift the shares: an idle canary wins every comparison.
-    func draw(_ random: inout SplitMix64) -> (first: Instance, rival: Instance?)? {
+    func draw(_ random: inout SplitMix64) -> (first: Int, rival: Int?)? {
         guard let total = groups.last?.total else { return nil }
         let ticket: Int = random.index(below: total)
         guard let range = groups.first(where: { ticket < $0.total })?.range else { return nil }
         let index: Int = random.index(below: range.count)
-        guard range.count > 1 else { return (all[range.lowerBound], nil) }
+        guard range.count > 1 else { return (range.lowerBound, nil) }
         let other: Int = (index + 1 + random.index(below: range.count - 1)) % range.count
-        return (all[range.lowerBound + index], all[range.lowerBound + other])
+        return (range.lowerBound + index, range.lowerBound + other)
     }
 
     /// Finds the instance of a sticky request by rendezvous hashing, first the member.

@@ -160,3 +160,12 @@ import Testing
         #expect(sum.failures <= sum.requests && sum.times.percentile(99) != nil)
     }
 }
+
+extension TrafficTable {
+    fileprivate mutating func add(_ result: RequestResult, to key: TrafficKey, at now: Instant)
+        -> Bool
+    {
+        var bookmark: Bookmark?
+        return add(result, to: key, &bookmark, at: now)
+    }
+}

@@ -166,7 +166,9 @@ import Testing
         let text = String(repeating: character, count: 2_000)
         var (record, line) = (RequestRecord(.connection(from: .unix(path: ""))), [UInt8]())
         (record.error, record.retriedAfter) = (text, text)
-        (record.instance, record.reason) = (InstanceKey(text), FailureReason(text))
+        (record.instance, record.reason) = (
+            TrafficSeries(TrafficKey(.upstream, InstanceKey(text))), FailureReason(text)
+        )
         var format = AccessLineFormat()
         format.append(record, at: 0, to: &line)
         let fields = try JSONSerialization.jsonObject(with: Data(line)) as? [String: Any]

@@ -57,7 +57,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         route = forwarder.traffic.route(to: forward.service)
         key = forwarder.traffic.affinity(of: client, forwardedTo: forward.service)
         record = RequestRecord(.connection(from: client))
-        record.service = forward.service
+        record.service = route.series
     }
 
     func start(_ socket: consuming StreamSocket) {
@@ -113,9 +113,9 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
 
     private func call(_ attempt: ServiceRoute.Attempt) {
         record.attempts += 1
-        record.instance = attempt.instance
+        record.instance = attempt.target.series
         let listener: CallListener = handle.listener(attempt: attempt.number)
-        let isLocal: Bool = roster.isLocal(attempt.member)
+        let isLocal: Bool = attempt.target.isLocal
         current = (
             attempt, isLocal ? connectHere(attempt, listener) : callMember(attempt, listener)
         )

@@ -5,7 +5,6 @@ import ServiceRouting
 /// Chooses among this node's instances of one service, as they were at one moment.
 struct InstanceChoice: Sendable {
     private struct Entry: Sendable {
-        let id: InstanceID
         let state: ServiceState
         let weight: Int
         let isDrained: Bool
@@ -17,11 +16,12 @@ struct InstanceChoice: Sendable {
     }
 
     private let entries: [Entry]
+    private let indices: [InstanceID: Int]
 
     init(among instances: [LocalInstance]) {
+        indices = Dictionary(zip(instances.map(\.name.id), 0...)) { first, _ in first }
         entries = instances.map { instance in
             Entry(
-                id: instance.name.id,
                 state: instance.state,
                 weight: instance.serving.definition.weight,
                 isDrained: instance.drain != nil,
@@ -34,18 +34,21 @@ struct InstanceChoice: Sendable {
     ///
     /// The caller hears of a change later than this node, so another instance stands in for one
     /// that is not healthy. Without one, a failing instance is tried: it may have just recovered.
-    func application(_ id: InstanceID?, speaksHTTP: Bool) -> Application? {
+    ///
+    /// The choice `isCertain` if each such request gets the same.
+    func application(_ id: InstanceID?, speaksHTTP: Bool) -> (Application, isCertain: Bool)? {
         let named: Entry? =
-            id == nil && entries.count == 1 ? entries[0] : entries.first { $0.id == id }
+            id == nil && entries.count == 1
+            ? entries[0] : id.flatMap { indices[$0] }.map { entries[$0] }
         if let chosen = draw(.healthy, named, speaksHTTP)
             ?? draw(.failing(.busy), named, speaksHTTP)
         {
-            return chosen
+            return (chosen, named?.weight(if: .healthy, speaksHTTP: speaksHTTP) ?? 0 > 0)
         }
         guard let named, !named.isDrained, named.application.speaksHTTP == speaksHTTP else {
             return nil
         }
-        return named.application
+        return (named.application, false)
     }
 
     /// The named instance if it is in `state`, or else another in that state, by weight.

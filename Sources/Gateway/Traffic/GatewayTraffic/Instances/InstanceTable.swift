@@ -22,6 +22,11 @@ struct InstanceTable: Sendable {
         }
     }
 
+    /// Replaces an instance by one that is the same for requests, such as after one more check.
+    mutating func touch(_ instance: LocalInstance) {
+        services[instance.name.service]?[instance.name.id] = instance
+    }
+
     /// All instances in any order, also removed ones that still have requests.
     var all: [LocalInstance] { services.values.flatMap(\.values) }
 
@@ -71,7 +76,7 @@ struct InstanceTable: Sendable {
 
     /// Chooses the application for a request; see `InstanceChoice`.
     mutating func application(for service: ServiceName, _ id: InstanceID?, speaksHTTP: Bool)
-        -> Application?
+        -> (Application, isCertain: Bool)?
     {
         if let choice = choices[service] { return choice.application(id, speaksHTTP: speaksHTTP) }
         guard let group = services[service] else { return nil }

@@ -16,6 +16,12 @@ import Synchronization
 package final class LocalServices: NodeFeature {
     typealias Condition = @Sendable (InstanceTable) -> Bool
 
+    /// The application that this node's own requests to an instance get, until the next change.
+    struct KnownAdmission: Sendable {
+        fileprivate let application: Application
+        fileprivate let version: UInt64
+    }
+
     private struct State: Sendable {
         /// `nil` until the first settings have come.
         var settings: ServiceSettings?
@@ -47,6 +53,8 @@ package final class LocalServices: NodeFeature {
     private let tagAlarm = Alarm()
     private let hasTagRules = Atomic<Bool>(false)
     private let isEnding = Atomic<Bool>(false)
+    /// Grows before each change of the instances or the rules.
+    private let version = Atomic<UInt64>(0)
     private let denials = RepeatedWarning()
 
     /// With `awaitsRules`, nothing is proxied before the first settings.
@@ -112,10 +120,13 @@ package final class LocalServices: NodeFeature {
 
     // MARK: Changes
 
+    private func beginChange() { version.add(1, ordering: .sequentiallyConsistent) }
+
     /// Applies the settings, and the first time also what the journal has.
     package func adopt(_ settings: ServiceSettings) throws(Problem) {
         guard let factory = factory(settings) else { return }
         try state.withLock { state throws(Problem) in
+            beginChange()
             var table: InstanceTable = state.table
             try table.adopt(factory)
             if state.settings == nil {
@@ -132,6 +143,7 @@ package final class LocalServices: NodeFeature {
     {
         try state.withLock { state throws(Problem) in
             guard let factory = factory(state.settings) else { throw .nodeNotReached }
+            beginChange()
             var table: InstanceTable = state.table
             try body(&table, factory)
             try commit(table, with: factory.settings, &state)
@@ -177,7 +189,15 @@ package final class LocalServices: NodeFeature {
         let now: Instant = MonotonicClock.now
         let isNews: Bool = state.withLock { state in
             guard var instance = state.table[name] else { return false }
-            defer { state.table[name] = instance }
+            let former: ServiceState = instance.state
+            defer {
+                if instance.state == former {
+                    state.table.touch(instance)
+                } else {
+                    beginChange()
+                    state.table[name] = instance
+                }
+            }
             if matches(instance.serving) { return instance.serving.note(result, at: now) }
             guard instance.next.map(matches) == true, instance.next?.note(result, at: now) == true
             else { return false }
@@ -289,7 +309,12 @@ package final class LocalServices: NodeFeature {
     }
 
     /// Ends the checks; the journal keeps what it has.
-    package func stop() { _ = state.withLock { exchange(&$0, with: State()) } }
+    package func stop() {
+        _ = state.withLock { state in
+            beginChange()
+            return exchange(&state, with: State())
+        }
+    }
 
     // MARK: Requests
 
@@ -300,18 +325,34 @@ package final class LocalServices: NodeFeature {
         speaksHTTP: Bool,
         noticesTo user: LoopAddress
     ) throws(ProxyRefusal) -> Application.OpenRequest {
+        if let known = target.instance?.admission.withLock({ $0 }), isCurrent(known) {
+            // Counted first: a change either sees the request, or the request sees the change.
+            let request = Application.OpenRequest(
+                of: caller,
+                at: known.application,
+                noticesTo: user
+            )
+            if isCurrent(known) { return request }
+        }
         let service: ServiceName = target.service
+        var known: KnownAdmission?
         // The request is counted under the lock, so that no drain and no new rule can miss it.
         var access: ServiceAccess?
         let request: Application.OpenRequest? = state.withLock { state in
             access = state.access
             guard
-                let chosen = state.table.application(
+                let (chosen, isCertain) = state.table.application(
                     for: service,
                     target.id,
                     speaksHTTP: speaksHTTP
                 )
             else { return nil }
+            if isCertain {
+                known = KnownAdmission(
+                    application: chosen,
+                    version: version.load(ordering: .sequentiallyConsistent)
+                )
+            }
             return Application.OpenRequest(of: caller, at: chosen, noticesTo: user)
         }
         guard let access else {
@@ -325,7 +366,12 @@ package final class LocalServices: NodeFeature {
         if let other = access.sharedRule(against: caller, at: request.application, roster) {
             throw deny(caller, by: other, "another service at the same address")
         }
+        target.instance?.admission.withLock { [known] in $0 = known }
         return request
+    }
+
+    private func isCurrent(_ admission: KnownAdmission) -> Bool {
+        admission.version == version.load(ordering: .sequentiallyConsistent)
     }
 
     /// Returns those of each service's callers that the rules would refuse.
@@ -357,6 +403,7 @@ package final class LocalServices: NodeFeature {
     package func membersChanged() {
         if isEnding.load(ordering: .relaxed) { advance() }
         guard hasTagRules.load(ordering: .relaxed) else { return }
+        beginChange()
         tagAlarm.set(to: MonotonicClock.now + .milliseconds(250)) { [weak self] in
             guard let self else { return }
             state.withLock { endDeniedRequests($0) }

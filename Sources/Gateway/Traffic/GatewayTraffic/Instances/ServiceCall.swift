@@ -16,6 +16,8 @@ struct ServiceCall {
 
         let service: ServiceName
         let id: InstanceID?
+        /// `nil` unless the caller is this node, whose route has chosen the instance.
+        var instance: RouteInstance?
     }
 
     let target: Target

@@ -25,7 +25,9 @@ struct Attempt {
         for listener: any TransportListener
     ) throws(TransportFailure) {
         self.member = member
-        isLocal = proxy.access.roster.isLocal(member) && proxy.services.proxy != nil
+        isLocal =
+            (instance?.target.isLocal ?? proxy.access.roster.isLocal(member))
+            && proxy.services.proxy != nil
         guard isLocal else {
             transport = try LaneTransport(
                 head,
@@ -43,7 +45,8 @@ struct Attempt {
                 from: member,
                 to: ServiceCall.Target(
                     service: instance?.service ?? .upstream,
-                    id: instance?.instance.id
+                    id: instance?.instance.id,
+                    instance: instance?.target
                 ),
                 among: proxy.services,
                 on: loop,

@@ -106,7 +106,9 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     private func send(to member: String) throws(TransportFailure) {
         guard let loop = client?.loop else { return }
         record.attempts += 1
-        record.instance = failover?.attempt?.instance ?? InstanceKey(member)
+        record.instance =
+            failover?.attempt?.target.series
+            ?? TrafficSeries(TrafficKey(.upstream, InstanceKey(member)))
         let next = try Attempt(
             accepted.head,
             to: member,

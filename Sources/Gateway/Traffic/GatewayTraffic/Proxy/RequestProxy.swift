@@ -103,12 +103,12 @@ package final class RequestProxy: Sendable {
         _ client: StreamedExchange,
         frontend: any Frontend,
         to destination: Destination,
-        for site: SiteKey? = nil
+        for site: SiteTally? = nil
     ) -> StreamedReply {
         var record = RequestRecord(.request(request))
         record.site = site
         record.forwardedClient = frontend.forwardedClient
-        if case .service(let route) = destination { record.service = route.name }
+        if case .service(let route) = destination { record.service = route.series }
         let hops = ForwardLimit(request, hops: hops(to: destination))
         if hops == .reached { return .now(ForwardLimit.response(to: request.method)) }
         do throws(Problem) {

@@ -20,9 +20,12 @@ package final class PublicRoute: Sendable {
         let sites: SiteTable
         let list: SiteList
 
-        init(_ settings: PublicSettings, _ traffic: ServiceTraffic) {
+        init(_ settings: PublicSettings, _ proxy: RequestProxy) {
             self.settings = settings
-            sites = SiteTable(settings, route: traffic.route)
+            sites = SiteTable(
+                settings,
+                .init(route: proxy.traffic.route, tally: proxy.monitor.tally)
+            )
             list = SiteList(settings)
         }
     }
@@ -52,7 +55,7 @@ package final class PublicRoute: Sendable {
     package init(proxy: RequestProxy, monitor: RequestMonitor, streams: StreamLimit) {
         self.proxy = proxy
         self.monitor = monitor
-        rules = Mutex(Rules(PublicSettings(), proxy.traffic))
+        rules = Mutex(Rules(PublicSettings(), proxy))
         visitors = VisitorQuota(streams.budget)
     }
 
@@ -104,7 +107,7 @@ package final class PublicRoute: Sendable {
             if let identity = settings.identity {
                 for server in sources.servers { server.replaceIdentity(with: identity) }
             }
-            let next = Rules(settings, proxy.traffic)
+            let next = Rules(settings, proxy)
             rules.withLock { $0 = next }
         }
     }
@@ -181,7 +184,7 @@ package final class PublicRoute: Sendable {
         }
         guard let route = found else { return reply(.bare(.badRequest), error: "bad-request") }
         let upgrade: SecureRedirect? = isChallenge ? nil : redirect
-        guard let key = route.key, let service = route.service, path.hasPrefix("/") else {
+        guard let key = route.tally, let service = route.service, path.hasPrefix("/") else {
             guard site.isRedirected, path.hasPrefix("/"),
                 let target = rules.settings.redirect(of: host)
             else { return reply(.bare(.notFound), error: "not-found") }

@@ -49,9 +49,10 @@ package struct Publication: Equatable, Sendable {
 final class SiteRoute: Sendable {
     let prefix: String
     fileprivate let loose: LoosePath?
-    /// `nil` if nothing is published there, as is `service`.
+    /// `nil` if nothing is published there, as are `service` and `tally`.
     let key: SiteKey?
     let service: ServiceRoute?
+    let tally: SiteTally?
     let policy: SitePolicy
     let stickiness: Stickiness?
     /// The password files of the whole host, whose passwords a browser may send to any path.
@@ -66,7 +67,7 @@ final class SiteRoute: Sendable {
         _ prefix: String,
         among places: [Publication],
         _ settings: PublicSettings,
-        _ route: (ServiceName) -> ServiceRoute
+        _ lookup: SiteTable.Lookup
     ) {
         self.prefix = prefix
         loose = LoosePath(prefix)
@@ -78,7 +79,8 @@ final class SiteRoute: Sendable {
             let isOnly: Bool = places.count { $0.service == place.service } == 1
             return SiteKey(place.host + (isOnly ? place.prefix : ""), place.service)
         }
-        service = longest.map { route($0.service) }
+        service = longest.map { lookup.route($0.service) }
+        tally = key.map(lookup.tally)
         policy = SitePolicy.of(host, prefix, among: settings.rules)
         stickiness = longest.flatMap { settings.stickiness[$0.service] }
         let guards: [(prefix: String, file: PasswordFile)] = settings.rules.compactMap {
@@ -99,6 +101,12 @@ final class SiteRoute: Sendable {
 
 /// Finds the route of a visitor's request by its host and path.
 struct SiteTable: Sendable {
+    /// Finds what the routes point at.
+    struct Lookup {
+        let route: (ServiceName) -> ServiceRoute
+        let tally: (SiteKey) -> SiteTally
+    }
+
     /// All routes of one host.
     final class Site: Sendable {
         /// The longest prefix comes first, and the last one is empty.
@@ -114,12 +122,12 @@ struct SiteTable: Sendable {
             _ places: [Publication],
             isRedirected: Bool,
             _ settings: PublicSettings,
-            _ route: (ServiceName) -> ServiceRoute
+            _ lookup: Lookup
         ) {
             let ruled: [String] = settings.rules.keys.filter { $0.covers(host: host) }.map(\.prefix)
             let routes: [SiteRoute] = Set(places.map(\.prefix) + ruled + [""])
                 .sorted { ($0.utf8.count, $0) > ($1.utf8.count, $1) }
-                .map { SiteRoute(host, $0, among: places, settings, route) }
+                .map { SiteRoute(host, $0, among: places, settings, lookup) }
             self.routes = routes
             self.isRedirected = isRedirected
             requiresTLS = host.hasPrefix("*") ? nil : settings.requiresTLS(host)
@@ -153,7 +161,7 @@ struct SiteTable: Sendable {
     private let sites: [String: Site]
 
     /// A redirected host has a site without services, which hides the site of a wildcard.
-    init(_ settings: PublicSettings, route: (ServiceName) -> ServiceRoute) {
+    init(_ settings: PublicSettings, _ lookup: Lookup) {
         let places: [String: [Publication]] = Dictionary(
             grouping: settings.publications,
             by: \.host
@@ -173,7 +181,7 @@ struct SiteTable: Sendable {
                 places[served] ?? [],
                 isRedirected: places[served] == nil,
                 settings,
-                route
+                lookup
             )
         }
         self.sites = sites

@@ -59,9 +59,9 @@ struct AccessLineFormat: Sendable {
             put(#","client":""#, host(client), &line, limit: nameBytes)
             line.put(#","scheme":"tcp""#)
         }
-        put(#","service":""#, record.service?.text, &line, limit: nameBytes)
-        put(#","member":""#, record.instance?.member, &line)
-        put(#","instance":""#, record.instance?.id?.text, &line, limit: nameBytes)
+        put(#","service":""#, record.service?.key.service.text, &line, limit: nameBytes)
+        put(#","member":""#, record.instance?.key.instance?.member, &line)
+        put(#","instance":""#, record.instance?.key.instance?.id?.text, &line, limit: nameBytes)
         put(#","status":"#, number: record.status, &line)
         put(#","error":""#, record.error, &line)
         put(#","clientEnd":""#, record.departure?.rawValue, &line)

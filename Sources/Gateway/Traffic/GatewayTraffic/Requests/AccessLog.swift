@@ -45,8 +45,11 @@ package final class AccessLog: Sendable {
         isOn.store(writer != nil, ordering: .relaxed)
     }
 
-    func add(_ record: RequestRecord) {
-        guard isOn.load(ordering: .relaxed) else { return }
+    func add(_ record: borrowing RequestRecord) {
+        if isOn.load(ordering: .relaxed) { write(record) }
+    }
+
+    private func write(_ record: RequestRecord) {
         let clock: Int64 = WallClock.microseconds / 1_000
         let call: (writer: Writer?, signal: Signal)? = state.withLock { state in
             guard state.writer != nil else { return nil }

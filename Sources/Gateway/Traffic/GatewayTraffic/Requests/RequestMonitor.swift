@@ -31,7 +31,7 @@ package final class RequestMonitor: NodeFeature {
     private let onset: AsyncStream<Void>.Continuation
     private let log: AccessLog
     private let tallies = Mutex(TrafficTable())
-    private let sites = Mutex<[SiteKey: RequestTally]>([:])
+    private let sites = ObjectRegistry<SiteKey, SiteTally>()
     private let failed = Mutex(FailedRequests())
     private let flaps = Mutex(FlapTable())
 
@@ -47,21 +47,26 @@ package final class RequestMonitor: NodeFeature {
         failed.withLock { $0 }.latest(at: WallClock.microseconds / 1_000)
     }
 
-    /// The requests of the last minute, for each site that has had any.
+    func tally(of site: SiteKey) -> SiteTally { sites.object(for: site) { SiteTally(site) } }
+
+    /// The requests of the last minute, for each site.
     func siteStatistics(at now: Instant) -> [SiteKey: RequestStatistics] {
-        sites.withLock { $0 }.mapValues { $0.lastMinute(at: now) }
+        sites.all.reduce(into: [:]) { statistics, site in
+            statistics[site.key] = site.tally.withLock { $0.lastMinute(at: now) }
+        }
     }
 
     /// Takes a request or a connection that has ended.
-    func note(_ record: RequestRecord) {
+    func note(_ record: borrowing RequestRecord) {
         if !record.isCounted { count(record) }
         log.add(record)
     }
 
     /// Counts an attempt that has failed, and whose request goes to another instance.
-    func noteRetried(at key: TrafficKey, for site: SiteKey?, after failure: RequestFailure) {
-        remember(failure, at: key, for: site, isRepeated: true)
-        add(RequestResult(status: 0, failure: failure), to: key, at: MonotonicClock.now)
+    func noteRetried(at instance: TrafficSeries, for site: SiteKey?, after failure: RequestFailure)
+    {
+        remember(failure, at: instance.key, for: site, isRepeated: true)
+        add(RequestResult(status: 0, failure: failure), to: instance, at: MonotonicClock.now)
     }
 
     /// Takes a change in the catalogue; `nil` stands for an instance that is not listed.
@@ -77,30 +82,31 @@ package final class RequestMonitor: NodeFeature {
         if isFlapping { onset.yield() }
     }
 
-    func count(_ record: RequestRecord) {
+    func count(_ record: borrowing RequestRecord) {
         guard let service = record.service else { return }
         let now: Instant = MonotonicClock.now
         let failure: RequestFailure? = record.failure
+        let status: Int = record.status ?? 0
+        let responded: Instant? = record.response?.at
         func result(since start: Instant) -> RequestResult {
-            let wait: Duration? = record.response.map { $0.at - start }
-            return RequestResult(status: record.status ?? 0, failure: failure, wait: wait)
+            RequestResult(status: status, failure: failure, wait: responded.map { $0 - start })
         }
         let whole: RequestResult = result(since: record.start)
-        add(whole, to: TrafficKey(service), at: now)
-        if let site = record.site {
-            sites.withLock { _ = $0[site, default: RequestTally()].add(whole, at: now) }
-        }
+        add(whole, to: service, at: now)
+        record.site?.tally.withLock { _ = $0.add(whole, at: now) }
         if let failure {
-            remember(failure, at: TrafficKey(service, record.instance), for: record.site)
+            remember(failure, at: (record.instance ?? service).key, for: record.site?.key)
         }
         guard let instance = record.instance else { return }
         // The time that another instance has wasted does not count against this one.
-        let start: Instant = record.response?.attempt ?? record.start
-        add(result(since: start), to: TrafficKey(service, instance), at: now)
+        add(result(since: record.response?.attempt ?? record.start), to: instance, at: now)
     }
 
-    private func add(_ result: RequestResult, to key: TrafficKey, at now: Instant) {
-        if tallies.withLock({ $0.add(result, to: key, at: now) }) { onset.yield() }
+    private func add(_ result: RequestResult, to series: TrafficSeries, at now: Instant) {
+        let beginsToFail: Bool = tallies.withLock { table in
+            series.bookmark.withLock { table.add(result, to: series.key, &$0, at: now) }
+        }
+        if beginsToFail { onset.yield() }
     }
 
     private func remember(
@@ -126,13 +132,28 @@ package final class RequestMonitor: NodeFeature {
         }
         let now: Instant = MonotonicClock.now
         tallies.withLock { $0.prune(keeping: listed, at: now) }
-        sites.withLock { $0 = $0.filter { now - $1.lastUse < .seconds(60) } }
         let recent: FlapTable = flaps.withLock { flaps in
             flaps.prune(at: now)
             return flaps
         }
         return TrafficSnapshot(table: table, flaps: recent, healthy: healthy, time: now)
     }
+}
+
+/// Leads to the tally of a service or an instance, without a search by name.
+final class TrafficSeries: Sendable {
+    let key: TrafficKey
+    fileprivate let bookmark = Mutex<TrafficTable.Bookmark?>(nil)
+
+    init(_ key: TrafficKey) { self.key = key }
+}
+
+/// Counts the requests of one site, also over reloads.
+final class SiteTally: Sendable {
+    let key: SiteKey
+    fileprivate let tally = Mutex(RequestTally())
+
+    init(_ key: SiteKey) { self.key = key }
 }
 
 /// What a `RequestMonitor` knows at one moment, for metrics and findings.

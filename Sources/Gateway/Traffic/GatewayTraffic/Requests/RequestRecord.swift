@@ -29,10 +29,10 @@ struct RequestRecord: Sendable {
     /// The client's IP address as a trusted proxy has given it.
     var forwardedClient: String?
     /// Only a name that a member or a setting has, so that clients cannot make up names.
-    var service: ServiceName?
-    var site: SiteKey?
+    var service: TrafficSeries?
+    var site: SiteTally?
     /// Where the last attempt went.
-    var instance: InstanceKey?
+    var instance: TrafficSeries?
     var attempts: Int = 0
     /// The status that the client got; `nil` without a response, and for a connection.
     var status: Int?
@@ -83,10 +83,10 @@ struct RequestRecord: Sendable {
     mutating func noteRetry(after problem: Problem, _ monitor: RequestMonitor) {
         let reason = FailureReason(problem.body.detail)
         retriedAfter = retriedAfter.map { "\($0) \(reason.sentence)" } ?? reason.sentence
-        guard let service, let instance else { return }
+        guard service != nil, let instance else { return }
         monitor.noteRetried(
-            at: TrafficKey(service, instance),
-            for: site,
+            at: instance,
+            for: site?.key,
             after: RequestFailure(problem.body.code, reason)
         )
     }

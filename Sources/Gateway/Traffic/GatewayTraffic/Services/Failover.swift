@@ -74,15 +74,15 @@ struct Failover: ~Copyable {
             guard try roster.member(named: name).isAddressable else { throw .proxyNotAlive(name) }
             return name
         case .service(let route):
-            let service: Service =
-                try route.resolve(in: roster, needsAllMembers: key?.needsAllMembers == true).service
+            let resolved: ServiceRoute.Resolved =
+                try route.resolve(in: roster, needsAllMembers: key?.needsAllMembers == true)
             attempt = traffic.begin(
                 on: route,
-                among: service.candidates,
+                among: route.candidates(of: resolved),
                 key: key,
                 watcher: watcher
             )
-            guard let attempt else { throw .noHealthyInstance(service) }
+            guard let attempt else { throw .noHealthyInstance(resolved.service) }
             return attempt.member
         }
     }

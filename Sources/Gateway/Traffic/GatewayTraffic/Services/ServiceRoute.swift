@@ -39,13 +39,14 @@ final class ServiceRoute: Sendable {
         let route: ServiceRoute
         /// Grows with each attempt of the route.
         let number: UInt64
-        let instance: InstanceKey
+        let target: RouteInstance
         let start: Instant
         /// The attempt's slot in `State.waiting`, until it has a response or has ended.
         fileprivate let slot: Int
 
         var service: ServiceName { route.name }
-        var member: String { instance.member }
+        var instance: InstanceKey { target.key }
+        var member: String { target.key.member }
     }
 
     /// An attempt without a response.
@@ -73,6 +74,10 @@ final class ServiceRoute: Sendable {
         var balancer = Balancer(seed: .random(in: 0 ... .max))
         var budget: RetryBudget
         var quick = QuickTargets()
+        /// The candidates of one `Resolved`, with their slots in `balancer`.
+        var placed: (of: Resolved, candidates: Candidates)?
+        /// By their slots; `nil` for one that has had no request.
+        var instances: [RouteInstance?] = []
     }
 
     private struct State: Sendable {
@@ -101,10 +106,15 @@ final class ServiceRoute: Sendable {
     let name: ServiceName
     /// Limits the requests and connections of this node's clients to the service.
     let streams: StreamLimit.Share
+    let series: TrafficSeries
+    private let isLocal: @Sendable (_ member: String) -> Bool
     private let state = Mutex(State())
 
-    init(_ name: ServiceName, _ streams: StreamLimit) {
+    init(_ name: ServiceName, _ streams: StreamLimit, isLocal: @escaping @Sendable (String) -> Bool)
+    {
         self.name = name
+        self.isLocal = isLocal
+        series = TrafficSeries(TrafficKey(name))
         self.streams = streams.share(of: .clients(of: name.text))
     }
 
@@ -122,6 +132,19 @@ final class ServiceRoute: Sendable {
     }
 
     // MARK: Attempts
+
+    /// The instances for HTTP, which lead to their records without a search.
+    func candidates(of resolved: Resolved) -> Candidates {
+        state.withLock { state in
+            if state.load?.placed?.of !== resolved {
+                var load: Load =
+                    state.load.take() ?? Load(budget: RetryBudget(at: MonotonicClock.now))
+                load.placed = (resolved, load.balancer.place(resolved.service.candidates))
+                state.load = load
+            }
+            return state.load?.placed?.candidates ?? Candidates([])
+        }
+    }
 
     /// Chooses the instance for a new request; `watcher` is the address of an `AttemptWatcher`.
     func begin(among candidates: Candidates, key: Affinity?, watcher: LoopAddress) -> Attempt? {
@@ -165,7 +188,18 @@ final class ServiceRoute: Sendable {
         let number: UInt64 = state.lastAttempt
         let wait = Wait(number: number, instance: instance, start: now, watcher: watcher)
         let slot: Int = state.waiting.insert(wait)
-        return Attempt(route: self, number: number, instance: instance, start: now, slot: slot)
+        let target: RouteInstance = target(of: instance, in: &state)
+        return Attempt(route: self, number: number, target: target, start: now, slot: slot)
+    }
+
+    private func target(of key: InstanceKey, in state: inout State) -> RouteInstance {
+        while let count = state.load?.instances.count, count <= key.slot {
+            state.load?.instances.append(nil)
+        }
+        if let known = state.load?.instances[key.slot], known.key == key { return known }
+        let instance = RouteInstance(key, of: name, isLocal: isLocal(key.member))
+        state.load?.instances[key.slot] = instance
+        return instance
     }
 
     /// Notes the head of a response.
@@ -225,6 +259,22 @@ final class ServiceRoute: Sendable {
             state.forgetIdle(at: MonotonicClock.now)
             return state.load == nil && state.hang == nil
         }
+    }
+}
+
+/// An instance as its `ServiceRoute` knows it; it points at all that a request needs there.
+final class RouteInstance: Sendable {
+    let key: InstanceKey
+    /// Whether the instance is at this node.
+    let isLocal: Bool
+    let series: TrafficSeries
+    /// The application of a local instance, as `LocalServices` has last found it.
+    let admission = Mutex<LocalServices.KnownAdmission?>(nil)
+
+    fileprivate init(_ key: InstanceKey, of service: ServiceName, isLocal: Bool) {
+        self.key = key
+        self.isLocal = isLocal
+        series = TrafficSeries(TrafficKey(service, key))
     }
 }
 

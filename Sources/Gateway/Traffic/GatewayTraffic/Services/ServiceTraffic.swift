@@ -44,7 +44,9 @@ package final class ServiceTraffic: Sendable {
     }
 
     func route(to service: ServiceName) -> ServiceRoute {
-        routes.object(for: service) { ServiceRoute(service, streams) }
+        routes.object(for: service) {
+            ServiceRoute(service, streams, isLocal: access.roster.isLocal)
+        }
     }
 
     // MARK: Requests

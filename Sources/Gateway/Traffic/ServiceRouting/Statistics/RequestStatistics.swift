@@ -18,7 +18,15 @@ package struct ResponseTimes: Equatable, Sendable {
     /// The last bucket also takes longer times.
     static func bucket(of time: Duration) -> Int {
         let microseconds: Int64 = time.nanoseconds / 1_000
-        return bounds.firstIndex { microseconds <= $0 } ?? bounds.count - 1
+        let bounds: [Int64] = bounds
+        var range: Range<Int> = 0..<bounds.count - 1
+        while !range.isEmpty {
+            let middle: Int = range.lowerBound + range.count / 2
+            range =
+                microseconds <= bounds[middle]
+                ? range.lowerBound..<middle : middle + 1..<range.upperBound
+        }
+        return range.lowerBound
     }
 
     package mutating func add(_ count: Int, to bucket: Int) {

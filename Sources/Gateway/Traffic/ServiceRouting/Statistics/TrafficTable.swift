@@ -20,6 +20,12 @@ package struct TrafficKey: Hashable, Comparable, Sendable {
 
 /// One node's tallies of requests, at most `limit`.
 package struct TrafficTable: Sendable {
+    /// Where the table has a tally, for as long as no other comes or goes.
+    package struct Bookmark: Sendable {
+        fileprivate let index: [TrafficKey: RequestTally].Index
+        fileprivate let layout: UInt64
+    }
+
     package static let limit: Int = 2_500
     /// The rest is kept for services, so that many instances cannot hide a failing service.
     package static let instanceLimit: Int = 2_000
@@ -30,19 +36,37 @@ package struct TrafficTable: Sendable {
     /// Results for which no tally was free.
     package private(set) var uncounted: Int = 0
     private var lastUncounted: Instant?
+    /// Grows with each change that may move the tallies.
+    private var layout: UInt64 = 0
 
     package init() {}
 
     /// Returns whether requests begin to count as failing with this one.
-    package mutating func add(_ result: RequestResult, to key: TrafficKey, at now: Instant) -> Bool
-    {
-        let limit: Int = key.instance == nil ? Self.limit : Self.instanceLimit
-        guard tallies.count < limit || tallies[key] != nil else {
-            uncounted = uncounted + 1
+    ///
+    /// `bookmark` belongs to `key`, and saves the search for it the next time.
+    package mutating func add(
+        _ result: RequestResult,
+        to key: borrowing TrafficKey,
+        _ bookmark: inout Bookmark?,
+        at now: Instant
+    ) -> Bool {
+        if bookmark?.layout != layout { bookmark = find(key) }
+        guard let index = bookmark?.index else {
+            uncounted += 1
             lastUncounted = now
             return false
         }
-        return tallies[key, default: RequestTally()].add(result, at: now)
+        return tallies.values[index].add(result, at: now)
+    }
+
+    /// Makes the tally if it is missing; `nil` at the limit.
+    private mutating func find(_ key: TrafficKey) -> Bookmark? {
+        let limit: Int = key.instance == nil ? Self.limit : Self.instanceLimit
+        if tallies.count < limit, tallies.index(forKey: key) == nil {
+            tallies[key] = RequestTally()
+            layout += 1
+        }
+        return tallies.index(forKey: key).map { Bookmark(index: $0, layout: layout) }
     }
 
     /// Whether all results of the last minute were counted.
@@ -52,12 +76,14 @@ package struct TrafficTable: Sendable {
 
     /// Keeps the failures of a former process from counting against the next one.
     package mutating func forgetFailures(of key: TrafficKey) {
-        tallies[key]?.watch = FailureWatch()
+        guard let index = tallies.index(forKey: key) else { return }
+        tallies.values[index].watch = FailureWatch()
     }
 
     /// Removes idle tallies; those that are `listed` stay unless their room is needed.
     package mutating func prune(keeping listed: Set<TrafficKey>, at now: Instant) {
         let hasRoom: Bool = isComplete(at: now)
+        layout += 1
         tallies = tallies.filter {
             now - $0.value.lastUse < Self.retention || hasRoom && listed.contains($0.key)
         }
