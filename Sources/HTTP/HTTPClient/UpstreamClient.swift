@@ -99,7 +99,7 @@ package final class UpstreamClient: Sendable {
         start(request, for: purpose) { events in
             for event in events {
                 switch (event, purpose) {
-                case (.head(let status, _, _), .check): listener(.responded(status))
+                case (.head(let head, _), .check): listener(.responded(head.status))
                 case (.end, .connectionCheck): listener(.connected)
                 case (.failed(let error), _): listener(.failed(error))
                 default: break
@@ -226,11 +226,11 @@ package enum UpstreamEvent: Equatable, Sendable {
     case unfinishedHead
     /// An interim response, such as 100 or 103.
     case interim(HTTPStatus, HeaderFields)
-    /// The head of the final response; `length` is `nil` if the body ends with the connection.
+    /// The head of the final response; `body` is `nil` if the body ends with the connection.
     ///
     /// After 101, which only a request with `Upgrade` gets, the bodies of both sides are the bytes
     /// of another protocol.
-    case head(HTTPStatus, HeaderFields, length: BodyLength?)
+    case head(ResponseHead, body: BodyLength?)
     /// The next piece of the body; call `UpstreamRequest.consume(_:)` when it is processed.
     case body([UInt8])
     /// This many bytes of the body have gone to `UpstreamListener.directSocket`.

@@ -263,9 +263,9 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         guard let exchange else { return }
         switch event {
         case .interim(let head): exchange.report(.interim(head.status, head.fields))
-        case .head(let head):
+        case .head(let head, let body):
             login.note(head, to: exchange.request)
-            exchange.report(.head(head.status, head.fields, length: head.length))
+            exchange.report(.head(head, body: body))
         case .body(let content):
             window?.received(content.count, on: socket)
             exchange.report(.body(content))

@@ -54,8 +54,8 @@ final class UpstreamPool {
         -> UpstreamExchange
     {
         var request = request
-        if !request.fields.contains(.host) {
-            request.fields.append(.host, shared.settings.address.authority)
+        if !request.contains(.host) {
+            request.added.append(.host, shared.settings.address.authority)
         }
         let isValid: Bool = request.isValid
         let exchange = UpstreamExchange(request, for: purpose, upstream: self, listener: listener)
@@ -130,7 +130,7 @@ final class UpstreamPool {
     /// Only a request with credentials continues a login: one connection of a proxy may carry the
     /// requests of many clients.
     private func takeLogin(for request: ClientRequest) -> UpstreamConnection? {
-        guard let owner = request.loginOwner, request.fields.logsInConnection else { return nil }
+        guard let owner = request.loginOwner, request.logsInConnection else { return nil }
         return logins.removeValue(forKey: owner)
     }
 

@@ -55,15 +55,15 @@ import Wire
     // MARK: The client's node
 
     @Test func `each listener passes on only what its client may say`() throws {
-        var proxies = TrustedProxies()
-        proxies.networks = [try #require(NetworkPrefix(cidr: "10.0.0.1/32"))]
+        var settings = PublicSettings()
+        settings.proxies.networks = [try #require(NetworkPrefix(cidr: "10.0.0.1/32"))]
         let cases: [(client: String, atSite: [String], atAPI: [String])] = [
             ("192.0.2.7", [], []), ("10.0.0.2", [], Self.ofProxies + Self.ofPaths),
             ("10.0.0.1", Self.ofProxies, Self.ofProxies + Self.ofPaths),
         ]
         for (client, atSite, atAPI) in cases {
             let request: Request = try request(Self.all.map { $0 + ": own" }, from: client)
-            let site = try PublicFrontend(request, trusting: proxies).head(of: request)
+            let site = try PublicFrontend(settings, isSecure: false).head(of: request)
             #expect(passed(site.fields) == atSite + Self.harmless, "\(client)")
             let api = try ProxyHead(name: "n")
                 .request(request, at: ApplicationTarget(request), hidesToken: false)
@@ -79,9 +79,9 @@ import Wire
     func `no upgrade leads to a protocol that carries requests`(offer: String, left: String?) throws
     {
         let request = try request(["Connection: Upgrade", "Upgrade: \(offer)"], from: "192.0.2.7")
-        let head = try PublicFrontend(request, trusting: TrustedProxies()).head(of: request)
+        let head = try PublicFrontend(PublicSettings(), isSecure: false).head(of: request)
         #expect(head.fields["Upgrade"] == left && head.isUpgrade == (left != nil))
-        let unfiltered = RequestFrame(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
+        let unfiltered = ClientRequest(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
         let admitted = try backend().admit(unfiltered, from: "old")
         #expect(admitted.request.fields["Upgrade"] == left)
     }
@@ -92,7 +92,7 @@ import Wire
     {
         let fields: HeaderFields = chosen.map { ["Upgrade": $0] } ?? [:]
         let reply = try #require(
-            ProxyFrameWriter.response(ResponseFrame(.switchingProtocols, fields: fields))
+            ProxyFrameWriter.response(ResponseHead(.switchingProtocols, fields: fields))
         )
         let node = ScriptedNode()
         node.script.withLock { script in
@@ -129,7 +129,7 @@ import Wire
             var fields: HeaderFields = Self.fields(Self.all)
             if isVisitor { fields.append("Host", "shop.test") }
             let admitted = try backend(paths: paths)
-                .admit(RequestFrame(.get, "/a", fields: fields), from: "old")
+                .admit(ClientRequest(.get, "/a", fields: fields), from: "old")
             let ofPaths: [String] = isVisitor || !paths.isEmpty ? [] : Self.ofPaths
             #expect(passed(admitted.request.fields) == Self.ofProxies + ofPaths + Self.harmless)
         }
@@ -146,7 +146,7 @@ import Wire
         let owners: [String] = try (clients + clients).map { member, address, connection in
             var fields: HeaderFields = ["Authorization": "NTLM x", "X-Forwarded-For": address]
             if let connection { fields.append("Pingd-Login", connection) }
-            let head = RequestFrame(.get, "/", fields: fields)
+            let head = ClientRequest(.get, "/", fields: fields)
             return try #require(try backend.admit(head, from: member).request.loginOwner)
         }
         #expect(Set(owners).count == clients.count)
@@ -160,7 +160,7 @@ import Wire
             seen.update { $0 = trailers }
             try connection.send("HTTP/1.1 204 No Content\r\n\r\n")
         }
-        let head = RequestFrame(.post, "/", fields: ["X-Auth-User": "ann"], length: .chunked)
+        let head = ClientRequest(.post, "/", fields: ["X-Auth-User": "ann"], length: .chunked)
         let forged: [String] = ["X-Auth-User", "Authorization", "Cookie", "Origin", "Pingd-Key"]
         let trailers = Self.fields(Self.ofProxies + Self.ofPaths + Self.ofNobody + forged + ["Sum"])
         let frames = try #require(ProxyFrameWriter.request(head)) + ProxyFrameWriter.end(trailers)

@@ -66,7 +66,7 @@ import Testing
     @Test func `a live response is not spooled`() {
         func isWatched(_ type: String, _ length: Int?) -> Bool {
             var download = Download(
-                watching: ResponseFrame(.ok, fields: ["Content-Type": type], length: length)
+                watching: ResponseHead(.ok, fields: ["Content-Type": type], length: length)
             )
             _ = download.spools([1])
             return download.beginMeasuring()

@@ -88,7 +88,7 @@ import Wire
         ]
         for (list, visitor) in lists {
             #expect(
-                PublicFrontend.visitor(in: ["X-Forwarded-For": list], behind: proxies) == visitor
+                proxies.visitor(in: ["X-Forwarded-For": list]) == visitor
             )
         }
     }

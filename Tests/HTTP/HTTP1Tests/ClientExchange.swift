@@ -78,7 +78,7 @@ struct ClientExchange: ~Copyable {
     private mutating func note(_ event: ClientEvent) {
         switch event {
         case .interim(let head): transcript.append("interim \(head.status.code)")
-        case .head(let head): transcript.append("head \(head.status.code)")
+        case .head(let head, _): transcript.append("head \(head.status.code)")
         case .body(let content):
             let text = String(decoding: content, as: UTF8.self)
             if let last = transcript.last, last.hasPrefix("body ") {

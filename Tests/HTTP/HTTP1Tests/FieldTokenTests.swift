@@ -30,7 +30,10 @@ import Testing
         var fields: HeaderFields = [
             "Host": "a", "Sec-Fetch-Mode": "b", "Via": "c", "Sec-Other": "d",
         ]
-        fields.removeAll(like: ["sec-"])
+        fields = fields.without(.ofHeads)
+        #expect(fields.isEmpty && !fields.contains(.via) && fields.roles == .none)
+        fields = ["Host": "a", "Sec-Fetch-Mode": "b", "Via": "c"]
+        fields.remove(.secFetchMode)
         fields.remove("HOST")
         #expect(
             fields == ["Via": "c"] && !fields.contains(.host) && !fields.contains(.secFetchMode)

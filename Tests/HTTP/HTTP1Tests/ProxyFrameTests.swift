@@ -8,13 +8,13 @@ import Testing
 
 /// Messages that one node relays to another.
 @Suite(.scoped) struct ProxyFrameTests {
-    private static let request = RequestFrame(
+    private static let request = ClientRequest(
         .other("PURGE"),
         "/a%2Fb?c=%FF",
         fields: ["X-One": "1", "X-Two": "a\tb"],
         length: .known(5)
     )
-    private static let response = ResponseFrame(.ok, fields: ["ETag": "\"x\""], length: nil)
+    private static let response = ResponseHead(.ok, fields: ["ETag": "\"x\""], length: nil)
 
     private static func read(
         _ pieces: [[UInt8]],
@@ -116,11 +116,11 @@ import Testing
 
     @Test func `what would begin another line, or no field, is refused`() throws {
         let heads = [
-            RequestFrame(.get, "/", fields: ["X": "a\r\nEvil: 1"]),
-            RequestFrame(.get, "/", fields: ["X Y": "a"]),
-            RequestFrame(.get, "/a b", fields: [:]), RequestFrame(.get, "x", fields: [:]),
-            RequestFrame(.other("A B"), "/", fields: [:]),
-            RequestFrame(.other("CONNECT"), "/", fields: [:]),
+            ClientRequest(.get, "/", fields: ["X": "a\r\nEvil: 1"]),
+            ClientRequest(.get, "/", fields: ["X Y": "a"]),
+            ClientRequest(.get, "/a b", fields: [:]), ClientRequest(.get, "x", fields: [:]),
+            ClientRequest(.other("A B"), "/", fields: [:]),
+            ClientRequest(.other("CONNECT"), "/", fields: [:]),
         ]
         for head in heads {
             #expect(fault(try #require(ProxyFrameWriter.request(head)), .request) == .invalid)
@@ -128,7 +128,7 @@ import Testing
     }
 
     @Test func `a head that cannot travel is not written`() {
-        var head = RequestFrame(.get, "/", fields: [:])
+        var head = ClientRequest(.get, "/", fields: [:])
         for number in 0...512 { head.fields.append("X-\(number)", "") }
         #expect(ProxyFrameWriter.request(head) == nil)
         head.fields = ["X": String(repeating: "x", count: 70_000)]
@@ -142,10 +142,15 @@ import Testing
             "Proxy-Authorization": "secret", "TE": "gzip, Trailers", "Upgrade": "h2c",
             "Transfer-Encoding": "chunked", "Content-Length": "3", "Trailer": "X-Sum", "B": "2",
         ]
+        func forwardable(_ fields: HeaderFields) -> HeaderFields {
+            var request = ClientRequest(.get, "/", fields: fields)
+            request.dropHopByHop()
+            return request.fields
+        }
         #expect(
-            fields.forwardable == ["A": "1", "Trailer": "X-Sum", "B": "2", "TE": "trailers"]
+            forwardable(fields) == ["A": "1", "Trailer": "X-Sum", "B": "2", "TE": "trailers"]
         )
-        #expect(HeaderFields(["TE": "gzip"]).forwardable.isEmpty)
+        #expect(forwardable(["TE": "gzip"]).isEmpty)
     }
 
     @Test func `small pieces that wait go out as one, and no more than the window is under way`() {

@@ -144,7 +144,7 @@ import Testing
     }
 
     @Test func `a relayed request says that it asks for another protocol`() throws {
-        let head = RequestFrame(
+        let head = ClientRequest(
             .get,
             "/chat",
             fields: ["Upgrade": "echo"],
@@ -160,7 +160,7 @@ import Testing
     }
 
     @Test func `a relayed response is 101 only where that was asked for`() throws {
-        let head = ResponseFrame(.switchingProtocols, fields: ["Upgrade": "echo"])
+        let head = ResponseHead(.switchingProtocols, fields: ["Upgrade": "echo"])
         let bytes =
             try #require(ProxyFrameWriter.response(head)) + ProxyFrameWriter.content([1, 2][...])
         var reader = ProxyFrameReader(.responseToUpgrade)

@@ -68,14 +68,14 @@ final class Asked: Sendable {
 
     var status: Int? {
         events.withLock { events in
-            for case .head(let status, _, _) in events { return Int(status.code) }
+            for case .head(let head, _) in events { return Int(head.status.code) }
             return nil
         }
     }
 
     var fields: HeaderFields? {
         events.withLock { events in
-            for case .head(_, let fields, _) in events { return fields }
+            for case .head(let head, _) in events { return head.fields }
             return nil
         }
     }

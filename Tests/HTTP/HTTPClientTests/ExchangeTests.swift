@@ -29,7 +29,8 @@ import Testing
             let fields: HeaderFields = ["Content-Length": "2", "X-A": "b"]
             #expect(
                 asked.all == [
-                    .head(.ok, fields, length: .bytes(2)), .body(Array("hi".utf8)),
+                    .head(ResponseHead(.ok, fields: fields, length: 2), body: .bytes(2)),
+                    .body(Array("hi".utf8)),
                     .end(trailers: [:]),
                 ]
             )

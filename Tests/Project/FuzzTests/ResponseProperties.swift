@@ -13,6 +13,7 @@ enum ResponseProperties {
     /// What came of a response, the pieces of its content joined.
     private struct Record: Equatable {
         var heads: [ResponseHead] = []
+        var body: BodyLength?
         var content: [UInt8] = []
         var end: HeaderFields?
         var failure: ClientFailure?
@@ -108,7 +109,8 @@ enum ResponseProperties {
                 try hold(!isInBody && head.status.code < 200, "an interim response in a body")
                 try hold(head.status.code != 101, "101 was taken")
                 record.heads.append(head)
-            case .head(let head):
+            case .head(let head, let body):
+                record.body = body
                 try hold(!isInBody && head.status.code >= 200, "a second head")
                 record.heads.append(head)
             case .body(let content):
@@ -127,7 +129,7 @@ enum ResponseProperties {
         _ bytes: [UInt8],
         _ record: Record
     ) throws(BrokenProperty) {
-        guard record.end != nil, let head = record.heads.last else { return }
+        guard record.end != nil, !record.heads.isEmpty else { return }
         let text = Array("\r\n\r\n".utf8)
         var rest = bytes[...]
         for _ in record.heads {
@@ -136,7 +138,7 @@ enum ResponseProperties {
             }
             rest = rest[(end + 4)...]
         }
-        switch head.length {
+        switch record.body {
         case .some(.none): try hold(record.content.isEmpty, "content where there is none")
         case .bytes(let count):
             try hold(record.content == Array(rest.prefix(count)), "other content")

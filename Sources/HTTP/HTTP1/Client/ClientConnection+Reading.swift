@@ -34,9 +34,9 @@ extension ClientConnection {
         do throws(ResponseFault) {
             switch try parser.advance(rest, isToHead: isToHead, limits) {
             case .more: return peerHasEnded ? fail(.closed) : nil
-            case .complete(let head, let count):
+            case .complete(let head, let framing, let count):
                 consumed += count
-                return try receive(head, at: now)
+                return try receive(head, framing, at: now)
             }
         } catch {
             return fail(.malformed(error))
@@ -45,6 +45,7 @@ extension ClientConnection {
 
     private mutating func receive(
         _ head: ResponseHead,
+        _ framing: ResponseFraming,
         at now: Instant
     ) throws(ResponseFault) -> ClientEvent {
         guard head.status.code >= 200 else {
@@ -60,16 +61,16 @@ extension ClientConnection {
             return .interim(head)
         }
         phase = .body
-        keepsAlive = head.keepsAlive
-        endsWithConnection = head.length == nil
+        keepsAlive = framing.keepsAlive
+        endsWithConnection = framing.body == nil
         fault = nil
         reader =
-            if let length = head.length {
+            if let length = framing.body {
                 BodyDecoder(length, keepsTrailers: true)
             } else {
                 .untilClose
             }
-        return .head(head)
+        return .head(head, body: framing.body)
     }
 
     /// The server has accepted another protocol (RFC 9110 §7.8), whose bytes follow.
@@ -81,7 +82,7 @@ extension ClientConnection {
         fault = nil
         reader = .untilClose
         sending = .upgraded
-        return .head(head)
+        return .head(head, body: BodyLength.none)
     }
 
     private mutating func readBody(at now: Instant) -> ClientEvent? {

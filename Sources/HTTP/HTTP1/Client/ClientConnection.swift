@@ -89,7 +89,7 @@ package struct ClientConnection: ~Copyable, Sendable {
         parser = ResponseParser()
         isToHead = request.method == .head
         timeout = request.timeout
-        upgradeOffer = UpgradeOffer(request.fields[.upgrade])
+        upgradeOffer = UpgradeOffer(request[.upgrade])
         interimCount = 0
         hasReceived = false
         since = now
@@ -249,7 +249,9 @@ package enum ClientEvent: Equatable, Sendable {
     /// An interim response (RFC 9110 §15.2), such as 100 or 103.
     case interim(ResponseHead)
     /// The final response, whose body follows; after 101, the bytes of another protocol.
-    case head(ResponseHead)
+    ///
+    /// `body` is `nil` if the body ends with the connection.
+    case head(ResponseHead, body: BodyLength?)
     case body([UInt8])
     case end(trailers: HeaderFields)
     case failed(ClientFailure)

@@ -2,8 +2,11 @@
 
 import TextForms
 
-/// The head of a request for `ClientConnection` to send.
-package struct ClientRequest: Equatable, Sendable {
+/// The head of a request that is sent on: by a `ClientConnection`, or in a frame to a member.
+///
+/// The fields that have come from the client stay as the parser has left them. A filter only adds
+/// roles to `dropped`, and this node's own fields stand apart in `added`.
+package struct ClientRequest: Sendable {
     package enum Length: Hashable, Sendable {
         /// There is no body.
         case none
@@ -25,13 +28,14 @@ package struct ClientRequest: Equatable, Sendable {
     package var method: HTTPMethod
     /// A path with its query, percent-encoded, or `*`.
     package var target: String
-    /// The fields, which must have a `Host`.
-    ///
-    /// With `Upgrade`, the server may change the protocol.
-    /// The connection itself writes `Connection`, `Keep-Alive`, `Content-Length` and
-    /// `Transfer-Encoding`, and ignores them here.
-    package var fields: HeaderFields
+    private(set) var received: HeaderFields
+    private(set) var dropped: FieldRoles = .none
+    package var added = HeaderFields()
     package var length: Length
+    /// Whether the client waits for 100 Continue before it sends the body.
+    package var expectsContinue: Bool
+    /// Whether the connection may go over to another protocol, whose bytes are then the body.
+    package var isUpgrade: Bool
     /// Identifies the client's own connection, so that the steps of its login meet one connection.
     package var loginOwner: String?
     /// Replaces `ClientLimits.headTime`, and raises `writeStall`.
@@ -41,13 +45,55 @@ package struct ClientRequest: Equatable, Sendable {
         _ method: HTTPMethod,
         _ target: String,
         fields: HeaderFields,
-        length: Length = .none
+        length: Length = .none,
+        expectsContinue: Bool = false,
+        isUpgrade: Bool = false
     ) {
         self.method = method
         self.target = target
-        self.fields = fields
+        received = fields
         self.length = length
+        self.expectsContinue = expectsContinue
+        self.isUpgrade = isUpgrade
     }
+
+    /// A copy of all fields that are sent, for the rare change of one; they must have a `Host`.
+    ///
+    /// With `Upgrade`, the server may change the protocol.
+    /// The connection itself writes `Connection`, `Keep-Alive`, `Content-Length` and
+    /// `Transfer-Encoding`, and ignores them here.
+    package var fields: HeaderFields {
+        get {
+            var all: HeaderFields = received.without(dropped)
+            guard !all.isEmpty else { return added }
+            all.append(contentsOf: added)
+            return all
+        }
+        set { (received, added) = (HeaderFields(), newValue) }
+    }
+
+    /// Leaves out the fields that have one of the roles; those that are added later stay.
+    package mutating func drop(_ roles: FieldRoles) {
+        dropped |= roles
+        if added.roles.meets(roles) { added = added.without(roles) }
+    }
+
+    package func contains(_ token: FieldToken) -> Bool {
+        added.contains(token) || received.contains(token, except: dropped)
+    }
+
+    package func containsOnce(_ token: FieldToken) -> Bool {
+        let isKept: Bool = received.contains(token, except: dropped)
+        return added.count(of: token) + (isKept ? received.count(of: token) : 0) == 1
+    }
+
+    /// The value of the first such field.
+    package subscript(_ token: FieldToken) -> String? {
+        received.contains(token, except: dropped) ? received[token] : added[token]
+    }
+
+    /// Whether the request has credentials that log in a connection.
+    package var logsInConnection: Bool { received.logsInConnection || added.logsInConnection }
 
     /// Whether the method is a token other than CONNECT, and the target visible ASCII.
     ///
@@ -70,15 +116,17 @@ package struct ClientRequest: Equatable, Sendable {
     /// Serializes the head (RFC 9112 §3).
     func appendHead(to output: inout [UInt8]) {
         let name: String = method.name
-        let capacity: Int = 96 + name.utf8.count + target.utf8.count + fields.lineBytes
+        let capacity: Int =
+            96 + name.utf8.count + target.utf8.count + received.lineBytes + added.lineBytes
         ShortText.append(to: &output, capacity: capacity) { text in
             text.put(value: name)
             text.put(" ")
             text.put(value: target)
             text.put(" HTTP/1.1")
-            text.put(fields, except: ReservedFields.inRequest)
+            text.put(received, except: dropped | .framing)
+            text.put(added, except: .framing)
             // These two are for the next hop alone (RFC 9110 §7.8, §10.1.4).
-            switch (fields.contains(.te), fields.contains(.upgrade)) {
+            switch (contains(.te), contains(.upgrade)) {
             case (true, true): text.put("\r\nConnection: TE, Upgrade")
             case (true, false): text.put("\r\nConnection: TE")
             case (false, true): text.put("\r\nConnection: Upgrade")
@@ -94,6 +142,14 @@ package struct ClientRequest: Equatable, Sendable {
             }
             text.put("\r\n\r\n")
         }
+    }
+}
+
+extension ClientRequest: Equatable {
+    package static func == (a: Self, b: Self) -> Bool {
+        (a.method, a.target, a.fields, a.length) == (b.method, b.target, b.fields, b.length)
+            && (a.expectsContinue, a.isUpgrade) == (b.expectsContinue, b.isUpgrade)
+            && (a.loginOwner, a.timeout) == (b.loginOwner, b.timeout)
     }
 }
 
@@ -148,104 +204,5 @@ package struct ClientLimits: Equatable, Sendable {
         limits.bodyBytes = .max
         limits.isLenient = true
         return limits
-    }
-}
-
-/// Unsent bytes, in which small pieces are joined, and large ones are not copied.
-struct OutgoingPieces: Sendable {
-    private struct Piece: Sendable {
-        var bytes: [UInt8]
-        /// How many of the bytes are content, not framing.
-        var content: Int
-    }
-
-    /// From this size on, a piece is not copied.
-    private static let largeBytes = 8 * 1024
-
-    private var pieces: [Piece] = []
-    /// The index of the first piece that is not written.
-    private var first = 0
-    /// Bytes of that piece that are written.
-    private var written = 0
-    /// Bytes that wait.
-    private(set) var count = 0
-    /// Bytes of content that wait, including those of a piece that is written in part.
-    private(set) var content = 0
-
-    var isEmpty: Bool { count == 0 }
-
-    /// Appends framing.
-    mutating func append(_ build: (inout [UInt8]) -> Void) {
-        makeLastSmall()
-        let last = pieces.count - 1
-        let before = pieces[last].bytes.count
-        build(&pieces[last].bytes)
-        count += pieces[last].bytes.count - before
-    }
-
-    mutating func append(content bytes: [UInt8]) {
-        count += bytes.count
-        content += bytes.count
-        guard bytes.count < Self.largeBytes else {
-            pieces.append(Piece(bytes: bytes, content: bytes.count))
-            return
-        }
-        makeLastSmall()
-        let last = pieces.count - 1
-        pieces[last].bytes.append(contentsOf: bytes)
-        pieces[last].content += bytes.count
-    }
-
-    private mutating func makeLastSmall() {
-        if first < pieces.count, let last = pieces.last, last.bytes.count < Self.largeBytes {
-            return
-        }
-        pieces.append(Piece(bytes: [], content: 0))
-    }
-
-    /// Calls `body` with the next two pieces; each may be empty.
-    func withNext<Result>(
-        _ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Result
-    ) -> Result {
-        guard first < pieces.count else {
-            return body(UnsafeRawBufferPointer(start: nil, count: 0), .init(start: nil, count: 0))
-        }
-        return pieces[first].bytes.withUnsafeBytes { one in
-            let rest = UnsafeRawBufferPointer(rebasing: one[written...])
-            guard first + 1 < pieces.count else { return body(rest, .init(start: nil, count: 0)) }
-            return pieces[first + 1].bytes.withUnsafeBytes { body(rest, $0) }
-        }
-    }
-
-    /// Removes `number` bytes, which are written.
-    ///
-    /// - Returns: how many bytes of content the pieces that are complete had.
-    mutating func removeFirst(_ number: Int) -> Int {
-        var left = min(max(0, number), count)
-        count -= left
-        var done = 0
-        while first < pieces.count, left >= pieces[first].bytes.count - written {
-            left -= pieces[first].bytes.count - written
-            done += pieces[first].content
-            written = 0
-            pieces[first].bytes = []
-            first += 1
-        }
-        written += left
-        content -= done
-        if first == pieces.count {
-            pieces.removeAll(keepingCapacity: true)
-            first = 0
-        } else if first >= 32 {
-            pieces.removeSubrange(..<first)
-            first = 0
-        }
-        return done
-    }
-
-    /// - Returns: how many bytes of content were dropped.
-    mutating func removeAll() -> Int {
-        defer { self = OutgoingPieces() }
-        return content
     }
 }

@@ -18,7 +18,7 @@ package enum ConnectionLogin: Equatable, Sendable {
     package var owner: String? { if case .challenged(let owner, _) = self { owner } else { nil } }
 
     package mutating func note(_ response: ResponseHead, to request: ClientRequest) {
-        guard self != .absent || request.fields.logsInConnection else { return }
+        guard self != .absent || request.logsInConnection else { return }
         let steps: Int = if case .challenged(_, let steps) = self { steps + 1 } else { 1 }
         guard response.status == .unauthorized, response.fields.continuesLogin,
             steps <= Self.stepLimit, let owner = request.loginOwner

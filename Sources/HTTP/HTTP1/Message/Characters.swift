@@ -79,6 +79,12 @@ extension Span<UInt8> {
         return true
     }
 
+    @inline(__always)
+    func holds(_ first: UInt8, _ second: UInt8, at index: Int) -> Bool {
+        UInt16(littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: index, as: UInt16.self))
+            == UInt16(first) | UInt16(second) << 8
+    }
+
     /// Whether the bytes in `range` are `text`, ignoring case; `text` is in lower case.
     func holdsIgnoringCase(_ text: StaticString, at range: Range<Int>) -> Bool {
         guard range.count == text.utf8CodeUnitCount else { return false }

@@ -2,7 +2,7 @@
 
 /// The name of a field that a proxy looks for, or that most heads have; the parser sets it.
 ///
-/// A search for a token, and a filter by `FieldNames`, then test one bit instead of all names.
+/// A search for a token then tests one bit instead of all names.
 package enum FieldToken: UInt8, CaseIterable, Sendable {
     /// Any name that has no token.
     case other
@@ -104,53 +104,7 @@ package enum FieldToken: UInt8, CaseIterable, Sendable {
     /// The token's place in a set of tokens.
     var bit: UInt64 { 1 &<< UInt64(rawValue) }
 
-    /// A hash table with linear probing; `other` marks a free slot.
-    private static let table: InlineArray<256, FieldToken> = {
-        var table = InlineArray<256, FieldToken>(repeating: .other)
-        for token in allCases.dropFirst() {
-            var slot: UInt8 = token.name.withUTF8Buffer { Self.slot(of: $0.span.bytes) }
-            while table[Int(slot)] != .other { slot &+= 1 }
-            table[Int(slot)] = token
-        }
-        return table
-    }()
-
-    /// `name` must have no carriage return, which would pass for a hyphen.
-    init(plain name: borrowing Span<UInt8>) {
-        self = .other
-        guard name.count >= 2 else { return }
-        var slot: UInt8 = Self.slot(of: name.bytes)
-        while case let token = Self.table[Int(slot)], token != .other {
-            if token.isCalled(name.bytes) {
-                self = token
-                return
-            }
-            slot &+= 1
-        }
-    }
-
-    @inline(__always)
-    private static func slot(of name: RawSpan) -> UInt8 {
-        let first: UInt8 = name.unsafeLoad(as: UInt8.self) | 0x20
-        let last: UInt8 = name.unsafeLoad(fromByteOffset: name.byteCount - 1, as: UInt8.self) | 0x20
-        return UInt8(truncatingIfNeeded: name.byteCount) &* 31 &+ first &* 7 &+ last
-    }
-
-    /// Compares two bytes at once; the cases of a letter differ only in bit 5.
-    @inline(__always)
-    private func isCalled(_ other: RawSpan) -> Bool {
-        let own: StaticString = name
-        let count: Int = own.utf8CodeUnitCount
-        guard count == other.byteCount else { return false }
-        func agrees(at offset: Int) -> Bool {
-            let pair = UnsafeRawPointer(own.utf8Start + offset).loadUnaligned(as: UInt16.self)
-            let others = other.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: UInt16.self)
-            return (pair ^ others) & ~0x2020 == 0
-        }
-        var offset: Int = count &- 2
-        while offset > 0, agrees(at: offset) { offset &-= 2 }
-        return offset <= 0 && agrees(at: 0)
-    }
+    var roles: FieldRoles { FieldName(self).roles }
 }
 
 /// Searches and changes fields by their token, which must not be `other`.
@@ -160,9 +114,12 @@ extension HeaderFields {
 
     package func contains(_ token: FieldToken) -> Bool { tokens & token.bit != 0 }
 
-    package func containsOnce(_ token: FieldToken) -> Bool {
-        contains(token) && entries.count { $0.token == token } == 1
+    /// Whether there is such a field, and has none of the roles.
+    func contains(_ token: FieldToken, except roles: FieldRoles) -> Bool {
+        contains(token) && !token.roles.meets(roles)
     }
+
+    func count(of token: FieldToken) -> Int { entries.count { $0.token == token } }
 
     package func values(of token: FieldToken) -> [String] {
         contains(token) ? entries.lazy.filter { $0.token == token }.map { string($0.value) } : []

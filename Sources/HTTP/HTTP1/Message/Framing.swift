@@ -5,7 +5,8 @@
 ///
 /// The parsers of heads collect them.
 struct FramingFacts: Equatable, Sendable {
-    private var length: Int?
+    /// The value of `Content-Length`.
+    private(set) var length: Int?
     private var codings = 0
     private var endsChunked = false
     private var chunkedCodings = 0

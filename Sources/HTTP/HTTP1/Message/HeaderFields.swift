@@ -13,42 +13,43 @@ package struct HeaderFields: Sendable {
         private var nameCount: UInt32
         private var valueStart: UInt32
         private var valueCount: UInt32
-        /// The five low bits of the name's first byte, which do not depend on its case.
-        let initial: UInt8
-        let kind: NameKind
+        let roles: FieldRoles
         let token: FieldToken
         /// Whether the value is known to have no control character but the tab.
         let isClean: Bool
+        /// Whether the storage has the field as it is written, after a line end.
+        let isLine: Bool
 
         @inline(__always)
         init(
+            _ meaning: FieldName,
             name: Range<Int>,
             value: Range<Int>,
-            initial: UInt8,
-            _ kind: NameKind,
-            _ token: FieldToken,
-            isClean: Bool
+            isClean: Bool,
+            in bytes: borrowing Span<UInt8>
         ) {
             nameStart = UInt32(truncatingIfNeeded: name.lowerBound)
             nameCount = UInt32(truncatingIfNeeded: name.upperBound &- name.lowerBound)
             valueStart = UInt32(value.lowerBound)
             valueCount = UInt32(truncatingIfNeeded: value.upperBound &- value.lowerBound)
-            self.initial = initial & 31
-            self.kind = kind
-            self.token = token
+            roles = meaning.roles
+            token = meaning.token
             self.isClean = isClean
+            isLine =
+                isClean && name.lowerBound >= 2 && value.lowerBound == name.upperBound &+ 2
+                && bytes.holds(ASCII.carriageReturn, ASCII.lineFeed, at: name.lowerBound &- 2)
+                && bytes.holds(UInt8(ascii: ":"), ASCII.space, at: name.upperBound)
         }
 
         /// Looks at a name and a value that lie in `bytes`.
         init(name: Range<Int>, value: Range<Int>, in bytes: borrowing Span<UInt8>) {
-            let kind = NameKind(of: bytes.extracting(name))
+            let meaning = FieldName(bytes.extracting(name))
             self.init(
+                meaning,
                 name: name,
                 value: value,
-                initial: name.isEmpty ? 0 : bytes[name.lowerBound],
-                kind,
-                kind == .plain ? FieldToken(plain: bytes.extracting(name)) : .other,
-                isClean: bytes.isFieldValue(value)
+                isClean: bytes.isFieldValue(value),
+                in: bytes
             )
         }
 
@@ -68,6 +69,8 @@ package struct HeaderFields: Sendable {
     private(set) var entries: [Entry]
     /// The `FieldToken.bit` of each entry.
     private(set) var tokens: UInt64 = 0
+    /// The roles of all entries together.
+    private(set) var roles: FieldRoles = .none
 
     package init() {
         storage = []
@@ -81,7 +84,9 @@ package struct HeaderFields: Sendable {
         noteTokens()
     }
 
-    private mutating func noteTokens() { tokens = entries.reduce(0) { $0 | $1.token.bit } }
+    private mutating func noteTokens() {
+        (tokens, roles) = entries.reduce((0, .none)) { ($0.0 | $1.token.bit, $0.1 | $1.roles) }
+    }
 
     package var count: Int { entries.count }
     package var isEmpty: Bool { entries.isEmpty }
@@ -112,9 +117,6 @@ package struct HeaderFields: Sendable {
         return nil
     }
 
-    /// Whether there is a `Connection: close`.
-    var asksToClose: Bool { contains(.connection) && elements(of: .connection).contains("close") }
-
     package mutating func append(_ token: FieldToken, _ value: String) {
         var value: String = value
         let name = UnsafeBufferPointer(
@@ -125,7 +127,13 @@ package struct HeaderFields: Sendable {
             let (names, values) = store(name, value)
             let isClean: Bool = value.span.isFieldValue(value.indices)
             add(
-                Entry(name: names, value: values, initial: name[0], .plain, token, isClean: isClean)
+                Entry(
+                    FieldName(token),
+                    name: names,
+                    value: values,
+                    isClean: isClean,
+                    in: storage.span
+                )
             )
         }
     }
@@ -137,7 +145,22 @@ package struct HeaderFields: Sendable {
     }
 
     /// Makes room for fields with so many bytes, so that they are appended without further copies.
-    package mutating func reserve(_ count: Int) { storage.reserveCapacity(storage.count + count) }
+    package mutating func reserve(_ count: Int) {
+        storage.reserveCapacity(storage.count + count)
+        entries.reserveCapacity(entries.count + 8)
+    }
+
+    /// Copies the fields of `other`.
+    mutating func append(contentsOf other: HeaderFields) {
+        other.storage.withUnsafeBufferPointer { bytes in
+            for entry in other.entries {
+                append(
+                    nameBytes: UnsafeBufferPointer(rebasing: bytes[entry.name]),
+                    valueBytes: UnsafeBufferPointer(rebasing: bytes[entry.value])
+                )
+            }
+        }
+    }
 
     /// Copies a parsed field.
     mutating func append(_ line: FieldLine, of bytes: borrowing Span<UInt8>) {
@@ -162,8 +185,9 @@ package struct HeaderFields: Sendable {
         _ name: UnsafeBufferPointer<UInt8>,
         _ value: UnsafeBufferPointer<UInt8>
     ) -> (name: Range<Int>, value: Range<Int>) {
-        let start: Int = storage.count
-        ShortText.append(to: &storage, capacity: name.count + 2 + value.count) { text in
+        let start: Int = storage.count + 2
+        ShortText.append(to: &storage, capacity: name.count + 4 + value.count) { text in
+            text.put("\r\n")
             text.put(bytes: name)
             text.put(": ")
             text.put(bytes: value)
@@ -174,6 +198,7 @@ package struct HeaderFields: Sendable {
     private mutating func add(_ entry: Entry) {
         entries.append(entry)
         tokens |= entry.token.bit
+        roles |= entry.roles
     }
 
     /// Replaces the first field called `name`, and removes the others.
@@ -196,6 +221,12 @@ package struct HeaderFields: Sendable {
         removeEntries { $0.has($1, name) }
     }
 
+    /// The fields that have none of the roles; they share the bytes of these.
+    package func without(_ unwanted: FieldRoles) -> HeaderFields {
+        guard roles.meets(unwanted) else { return self }
+        return HeaderFields(storage: storage, entries: entries.filter { !$0.roles.meets(unwanted) })
+    }
+
     /// Removes the entries that meet the condition, and copies nothing if there are none.
     @inline(__always)
     mutating func removeEntries(where isUnwanted: (Self, Entry) -> Bool) {
@@ -204,7 +235,7 @@ package struct HeaderFields: Sendable {
         noteTokens()
     }
 
-    /// Replaces the values of the fields called by one of `names`, which are in lower case.
+    /// Replaces the values of the fields called by one of `names`.
     ///
     /// Values are read and written as Latin-1, in which each byte is one `Character`. As UTF-8,
     /// other bytes would be replaced, and some letters would hide the separator beside them.
@@ -213,12 +244,12 @@ package struct HeaderFields: Sendable {
     ///   - names: the names of the fields.
     ///   - change: gets the place of the name in `names`, and the value.
     package mutating func change(
-        _ names: FieldNames,
+        _ names: [String],
         _ change: (_ name: Int, _ value: String) -> String
     ) {
         for index in entries.indices {
             let entry = entries[index]
-            guard let name = names.index(of: storage.span.extracting(entry.name)) else { continue }
+            guard let name = names.firstIndex(where: { has(entry, $0) }) else { continue }
             let old = latin1(entry.value)
             let new = change(name, old)
             guard new != old else { continue }
@@ -282,7 +313,7 @@ extension HeaderFields: ExpressibleByDictionaryLiteral {
     package init(dictionaryLiteral elements: (String, String)...) {
         self.init()
         entries.reserveCapacity(elements.count + 1)
-        storage.reserveCapacity(elements.reduce(32) { $0 + $1.0.utf8.count + $1.1.utf8.count })
+        storage.reserveCapacity(elements.reduce(32) { $0 + 4 + $1.0.utf8.count + $1.1.utf8.count })
         for (name, value) in elements { append(name, value) }
     }
 }
@@ -292,24 +323,22 @@ struct FieldLine: Equatable {
     let name: Range<Int>
     /// The value without white space around it.
     let value: Range<Int>
-    let isAlias: Bool
-    let token: FieldToken
+    let meaning: FieldName
+
+    var token: FieldToken { meaning.token }
 
     /// Parses `range`, which must not be empty, nor have control characters other than the tab.
     init(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) throws(HTTPFault) {
         let first = bytes[range.lowerBound]
         guard first != ASCII.space, first != ASCII.tab else { throw .badRequest(.foldedField) }
         var colon: Int = bytes.firstColon(in: range)
-        // A name with a token needs no check of its characters.
-        token = FieldToken(plain: bytes.extracting(range.lowerBound..<colon))
-        if token == .other {
-            let name: (length: Int, isAlias: Bool) = NameKind.token(
-                startOf: bytes.extracting(range)
-            )
-            colon = range.lowerBound + name.length
-            isAlias = name.isAlias
+        // A listed name needs no check of its characters.
+        if let listed = FieldName(listed: bytes.extracting(range.lowerBound..<colon)) {
+            meaning = listed
         } else {
-            isAlias = false
+            let (length, isAlias): (Int, Bool) = FieldName.token(startOf: bytes.extracting(range))
+            colon = range.lowerBound + length
+            meaning = FieldName(unlisted: bytes.extracting(range.lowerBound..<colon), isAlias)
         }
         guard colon < range.upperBound else { throw .badRequest(.fieldWithoutColon) }
         guard bytes[colon] == UInt8(ascii: ":") else {
@@ -347,12 +376,11 @@ struct FieldSection: Equatable, Sendable {
         let field = try FieldLine(bytes, range)
         entries.append(
             HeaderFields.Entry(
+                field.meaning,
                 name: field.name,
                 value: field.value,
-                initial: bytes[range.lowerBound],
-                field.isAlias ? .alias : .plain,
-                field.token,
-                isClean: true
+                isClean: true,
+                in: bytes
             )
         )
         return field

@@ -41,6 +41,13 @@ package final class RequestHead: Sendable {
         return target.path.isEmpty ? "/" : text(target.path)
     }
 
+    /// The path with its query.
+    package var pathAndQuery: String {
+        guard let query = target.query else { return path }
+        return target.path.isEmpty
+            ? "/?" + text(query) : text(target.path.lowerBound..<query.upperBound)
+    }
+
     /// A part of the target, with the bytes above ASCII percent-encoded; curl sends them as typed.
     private func text(_ range: Range<Int>) -> String {
         guard target.isLoose else { return fields.string(range) }

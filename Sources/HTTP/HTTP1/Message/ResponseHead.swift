@@ -1,14 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The status line and the fields of one response, validated.
-package struct ResponseHead: Equatable, Sendable {
-    package let status: HTTPStatus
-    package let version: HTTPVersion
-    package let fields: HeaderFields
+/// The status and the fields of one response, from an application or in a member's frame.
+///
+/// The fields stay as the parser has left them; a filter only adds roles to `dropped`.
+package struct ResponseHead: Sendable {
+    package var status: HTTPStatus
+    private(set) var received: HeaderFields
+    private(set) var dropped: FieldRoles = .none
+    /// Bytes of the content, if known; for HEAD, those that GET would get.
+    package var length: Int?
+
+    package init(_ status: HTTPStatus, fields: HeaderFields, length: Int? = nil) {
+        self.status = status
+        received = fields
+        self.length = length
+    }
+
+    /// A copy of the fields that are sent, for the rare change of one.
+    package var fields: HeaderFields {
+        get { received.without(dropped) }
+        set { (received, dropped) = (newValue, .none) }
+    }
+
+    package mutating func drop(_ roles: FieldRoles) { dropped |= roles }
+
+    /// The value of the first such field.
+    package subscript(_ token: FieldToken) -> String? {
+        received.contains(token, except: dropped) ? received[token] : nil
+    }
+}
+
+extension ResponseHead: Equatable {
+    package static func == (a: Self, b: Self) -> Bool {
+        (a.status, a.fields, a.length) == (b.status, b.fields, b.length)
+    }
+}
+
+/// How a response and its connection end.
+struct ResponseFraming {
     /// `nil` if the body ends with the connection.
-    package let length: BodyLength?
+    let body: BodyLength?
     /// Whether the connection can be used for another request.
-    package let keepsAlive: Bool
+    let keepsAlive: Bool
 }
 
 /// The first line of a response (RFC 9112 §4).
@@ -51,7 +84,7 @@ struct ResponseParser: Equatable, Sendable {
     enum Progress {
         case more
         /// The head and its length in bytes.
-        case complete(ResponseHead, Int)
+        case complete(ResponseHead, ResponseFraming, Int)
     }
 
     /// Continues to parse; `bytes` must begin with the head at each call.
@@ -78,8 +111,7 @@ struct ResponseParser: Equatable, Sendable {
                     continue
                 }
                 guard !range.isEmpty else {
-                    let count = scanner.lineStart
-                    return .complete(try head(line, bytes, count, isToHead, limits), count)
+                    return try complete(line, bytes, scanner.lineStart, isToHead, limits)
                 }
                 do throws(HTTPFault) {
                     try facts.add(try section.add(range, bytes, parsing), bytes, isLenient: true)
@@ -90,13 +122,13 @@ struct ResponseParser: Equatable, Sendable {
         }
     }
 
-    private func head(
+    private func complete(
         _ line: StatusLine,
         _ bytes: borrowing Span<UInt8>,
         _ count: Int,
         _ isToHead: Bool,
         _ limits: ClientLimits
-    ) throws(ResponseFault) -> ResponseHead {
+    ) throws(ResponseFault) -> Progress {
         let stated: BodyLength?
         do throws(HTTPFault) {
             stated = try facts.bodyLength(line.version)
@@ -114,13 +146,14 @@ struct ResponseParser: Equatable, Sendable {
             keepsAlive = false
         }
         let storage = bytes.extracting(0..<count).withUnsafeBufferPointer { Array($0) }
-        return ResponseHead(
-            status: line.status,
-            version: line.version,
-            fields: HeaderFields(storage: storage, entries: section.entries),
-            length: length,
-            keepsAlive: keepsAlive
+        var head = ResponseHead(
+            line.status,
+            fields: HeaderFields(storage: storage, entries: section.entries)
         )
+        if line.status != .switchingProtocols {
+            head.length = line.status.allowsContent || isToHead ? facts.length : 0
+        }
+        return .complete(head, ResponseFraming(body: length, keepsAlive: keepsAlive), count)
     }
 }
 

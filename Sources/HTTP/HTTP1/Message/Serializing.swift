@@ -2,23 +2,14 @@
 
 import TextForms
 
-/// Fields that the connection writes itself, so that those of a handler or a client are ignored.
-enum ReservedFields {
-    /// Those that state where the message ends, or concern the connection.
-    static let inRequest: FieldNames = [
-        "connection", "keep-alive", "content-length", "transfer-encoding",
-    ]
-    static let inResponse: FieldNames = inRequest + ["date", "x-request-id"]
-    /// Trailers must not change how the message is read (RFC 9110 §6.5.1).
-    static let inTrailers: FieldNames = inRequest + ["host", "trailer"]
-}
-
 extension HeaderFields {
-    /// Bytes of all names and values.
-    var contentBytes: Int { entries.reduce(0) { $0 &+ $1.nameLength &+ $1.value.count } }
+    /// Bytes of the names and values of the fields that have none of the roles.
+    func contentBytes(except unwanted: FieldRoles) -> Int {
+        entries.reduce(0) { $1.roles.meets(unwanted) ? $0 : $0 &+ $1.nameLength &+ $1.value.count }
+    }
 
-    /// Bytes of the fields as lines.
-    var lineBytes: Int { contentBytes + 4 * count }
+    /// At least the bytes of the fields as lines.
+    var lineBytes: Int { storage.count + 4 * count }
 }
 
 /// The parts of a head, which is put together in one buffer and then appended to the output.
@@ -42,29 +33,30 @@ extension ShortText {
         }
     }
 
-    /// Puts each field after a line end, except those with an invalid name.
-    mutating func put(_ fields: borrowing HeaderFields, except reserved: FieldNames) {
+    /// Puts each field after a line end, except those with one of the roles or an invalid name.
+    ///
+    /// Fields that have come as consecutive lines take one copy.
+    mutating func put(_ fields: borrowing HeaderFields, except dropped: FieldRoles) {
         let bytes: Span<UInt8> = fields.storage.span
         let entries: Span<HeaderFields.Entry> = fields.entries.span
+        var lines: (start: Int, end: Int) = (0, 0)
         for index in entries.indices {
             let entry: HeaderFields.Entry = entries[index]
-            guard entry.kind != .invalid, !reserved.contains(entry, in: bytes) else {
+            guard !entry.roles.meets(dropped | .invalid) else { continue }
+            let start: Int = entry.name.lowerBound &- 2
+            if entry.isLine, start == lines.end {
+                lines.end = entry.value.upperBound
                 continue
             }
-            let name: Range<Int> = entry.name
-            let value: Range<Int> = entry.value
+            if lines.end > 0 { put(bytes, lines.start..<lines.end) }
+            lines = entry.isLine ? (start, entry.value.upperBound) : (0, 0)
+            guard !entry.isLine else { continue }
             put("\r\n")
-            if entry.isClean, value.lowerBound == name.upperBound + 2,
-                bytes[name.upperBound] == UInt8(ascii: ":"),
-                bytes[name.upperBound + 1] == ASCII.space
-            {
-                put(bytes, name.lowerBound..<value.upperBound)
-                continue
-            }
-            put(bytes, name)
+            put(bytes, entry.name)
             put(": ")
-            if entry.isClean { put(bytes, value) } else { put(value: bytes.extracting(value)) }
+            put(value: bytes.extracting(entry.value))
         }
+        if lines.end > 0 { put(bytes, lines.start..<lines.end) }
     }
 }
 
@@ -98,7 +90,8 @@ extension [UInt8] {
     mutating func append(lastChunk trailers: HeaderFields) {
         ShortText.append(to: &self, capacity: 5 + trailers.lineBytes) { text in
             text.put("0")
-            text.put(trailers, except: ReservedFields.inTrailers)
+            // Trailers must not change how the message is read (RFC 9110 §6.5.1).
+            text.put(trailers, except: .framing | .host | .trailerList)
             text.put("\r\n\r\n")
         }
     }
@@ -109,19 +102,12 @@ extension HeaderFields {
     /// The bytes of one field.
     package typealias Bytes = (name: UnsafeBufferPointer<UInt8>, value: UnsafeBufferPointer<UInt8>)
 
-    /// RFC 9113 §8.2.2 forbids these.
-    private static let ofConnections: FieldNames = [
-        "connection", "keep-alive", "proxy-connection", "te", "transfer-encoding", "upgrade",
-    ]
-
     /// Calls `body` with the fields that HTTP/2 allows, without white space around their values.
     package func withBytes<Result>(_ body: ([Bytes]) -> Result) -> Result {
         storage.withUnsafeBufferPointer { bytes in
             var fields: [Bytes] = []
             fields.reserveCapacity(entries.count)
-            for entry in entries
-            where entry.kind != .invalid && entry.isClean
-                && !Self.ofConnections.contains(entry, in: bytes.span)
+            for entry in entries where entry.isClean && !entry.roles.meets(.invalid | .ofConnection)
             {
                 let value: Range<Int> = bytes.span.trimmed(entry.value)
                 fields.append((.init(rebasing: bytes[entry.name]), .init(rebasing: bytes[value])))

@@ -153,14 +153,14 @@ package struct ProxyFrameReader: Sendable {
     }
 
     private mutating func request(_ cursor: inout ProxyFrameCursor) throws(ProxyFault)
-        -> RequestFrame
+        -> ClientRequest
     {
         let flags = try cursor.number(1)
         guard flags <= 3 else { throw .malformed }
         let method = try cursor.text(countBytes: 1)
         let target = try cursor.text(countBytes: 2)
         let length = try cursor.length()
-        let head = RequestFrame(
+        let head = ClientRequest(
             HTTPMethod(method),
             target,
             fields: try cursor.fields(limits),
@@ -168,7 +168,7 @@ package struct ProxyFrameReader: Sendable {
             expectsContinue: flags & 1 == 1,
             isUpgrade: flags & 2 == 2
         )
-        guard ClientRequest(head.method, target, fields: head.fields, length: length).isValid,
+        guard head.isValid,
             target.utf8.first == UInt8(ascii: "/")
         else { throw .invalid }
         bodyLeft = length.bytes
@@ -178,7 +178,7 @@ package struct ProxyFrameReader: Sendable {
 
     private mutating func response(
         _ cursor: inout ProxyFrameCursor
-    ) throws(ProxyFault) -> ResponseFrame {
+    ) throws(ProxyFault) -> ResponseHead {
         let code = try cursor.number(2)
         let isUpgrade = code == 101 && kind == .responseToUpgrade
         guard code >= 200 && HTTPStatus.codes.contains(Int(code)) || isUpgrade else {
@@ -192,16 +192,16 @@ package struct ProxyFrameReader: Sendable {
             isUpgrade || (status.allowsContent && kind != .response(isToHead: true))
         bodyLeft = hasContent ? length.bytes : 0
         state = .body
-        return ResponseFrame(status, fields: fields, length: length.bytes)
+        return ResponseHead(status, fields: fields, length: length.bytes)
     }
 }
 
 /// The events of a proxied message, in this order; the last one is `end` or `refusal`.
 package enum ProxyEvent: Equatable, Sendable {
-    case request(RequestFrame)
+    case request(ClientRequest)
     /// The remote node asks for the body of the request.
     case proceed
-    case response(ResponseFrame)
+    case response(ResponseHead)
     /// Shares the memory of the bytes that were handed in.
     case content(ArraySlice<UInt8>)
     case end(trailers: HeaderFields)
@@ -272,7 +272,7 @@ struct ProxyFrameCursor {
             let name = try take(nameCount)
             let value = try take(valueCount)
             let entry = HeaderFields.Entry(name: name, value: value, in: bytes.span)
-            guard entry.kind != .invalid, entry.isClean else { throw .invalid }
+            guard !entry.roles.meets(.invalid), entry.isClean else { throw .invalid }
             entries.append(entry)
         }
         return HeaderFields(storage: bytes, entries: entries)

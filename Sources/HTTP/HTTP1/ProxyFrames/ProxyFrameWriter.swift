@@ -13,21 +13,27 @@ package enum ProxyFrameWriter {
     ///
     /// - Returns: `nil` if the head exceeds the limits.
     package static func request(
-        _ head: RequestFrame,
+        _ head: ClientRequest,
         isWhole: Bool = false,
         limits: ProxyLimits = ProxyLimits()
     ) -> [UInt8]? {
         let method = head.method.name.utf8
         let target = head.target.utf8
         guard method.count <= 255, target.count <= 0xFFFF else { return nil }
-        var frames = begin(.request, reserving: 64 + target.count, head.fields)
+        var frames = begin(
+            .request,
+            reserving: 64 + target.count + head.added.lineBytes,
+            head.received
+        )
         frames.append((head.expectsContinue ? 1 : 0) | (head.isUpgrade ? 2 : 0))
         frames.append(UInt8(method.count))
         frames += method
         append(UInt64(target.count), bytes: 2, to: &frames)
         frames += target
         append(head.length, to: &frames)
-        guard append(head.fields, to: &frames, limits) else { return nil }
+        guard append(head.received, except: head.dropped, head.added, to: &frames, limits) else {
+            return nil
+        }
         finish(&frames)
         if isWhole { frames += end() }
         return frames
@@ -35,13 +41,13 @@ package enum ProxyFrameWriter {
 
     /// - Returns: `nil` if the head exceeds the limits.
     package static func response(
-        _ head: ResponseFrame,
+        _ head: ResponseHead,
         limits: ProxyLimits = ProxyLimits()
     ) -> [UInt8]? {
-        var frame = begin(.response, reserving: 64, head.fields)
+        var frame = begin(.response, reserving: 64, head.received)
         append(UInt64(head.status.code), bytes: 2, to: &frame)
         append(head.length.map { ClientRequest.Length.known($0) } ?? .chunked, to: &frame)
-        guard append(head.fields, to: &frame, limits) else { return nil }
+        guard append(head.received, except: head.dropped, to: &frame, limits) else { return nil }
         finish(&frame)
         return frame
     }
@@ -95,7 +101,7 @@ package enum ProxyFrameWriter {
         _ fields: HeaderFields
     ) -> [UInt8] {
         var frame: [UInt8] = []
-        frame.reserveCapacity(count + fields.storage.count + 4 * fields.count)
+        frame.reserveCapacity(count + fields.lineBytes)
         frame.append(type.rawValue)
         append(0, bytes: 4, to: &frame)
         return frame
@@ -121,25 +127,39 @@ package enum ProxyFrameWriter {
     /// - Returns: whether the fields are within the limits.
     private static func append(
         _ fields: HeaderFields,
+        except dropped: FieldRoles = .none,
+        _ added: HeaderFields = HeaderFields(),
         to frame: inout [UInt8],
         _ limits: ProxyLimits
     ) -> Bool {
-        guard fields.count <= min(limits.fields, 0xFFFF) else { return false }
-        append(UInt64(fields.count), bytes: 2, to: &frame)
-        let storage = fields.storage.span
-        let count = fields.contentBytes + 4 * fields.count
-        guard frame.count - overhead + count <= limits.headBytes,
-            fields.entries.allSatisfy({ $0.name.count <= 0xFFFF && $0.value.count <= 0xFFFF })
-        else { return false }
-        ShortText.append(to: &frame, capacity: count) { text in
-            for entry in fields.entries {
-                for length in [entry.name.count, entry.value.count] {
-                    text.put(byte: UInt8(length >> 8))
-                    text.put(byte: UInt8(length & 0xFF))
-                }
-                text.put(storage, entry.name)
-                text.put(storage, entry.value)
+        let count: Int = fields.entries.count { !$0.roles.meets(dropped) } + added.count
+        guard count <= min(limits.fields, 0xFFFF) else { return false }
+        append(UInt64(count), bytes: 2, to: &frame)
+        let size: Int =
+            fields.contentBytes(except: dropped) + added.contentBytes(except: .none) + 4 * count
+        guard frame.count - overhead + size <= limits.headBytes else { return false }
+        var fits: Bool = true
+        ShortText.append(to: &frame, capacity: size) { text in
+            fits = put(fields, except: dropped, &text) && put(added, except: .none, &text)
+        }
+        return fits
+    }
+
+    /// - Returns: false if a name or a value is too long for its two bytes of length.
+    private static func put(
+        _ fields: HeaderFields,
+        except dropped: FieldRoles,
+        _ text: inout ShortText
+    ) -> Bool {
+        let storage: Span<UInt8> = fields.storage.span
+        for entry in fields.entries where !entry.roles.meets(dropped) {
+            for length in [entry.name.count, entry.value.count] {
+                guard length <= 0xFFFF else { return false }
+                text.put(byte: UInt8(length >> 8))
+                text.put(byte: UInt8(length & 0xFF))
             }
+            text.put(storage, entry.name)
+            text.put(storage, entry.value)
         }
         return true
     }

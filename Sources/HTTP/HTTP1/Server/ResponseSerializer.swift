@@ -145,7 +145,7 @@ struct ResponseSerializer {
             text.put(digitsOf: UInt64(status.code))
             text.put(" ")
             text.put(value: reason)
-            text.put(fields, except: ReservedFields.inResponse)
+            text.put(fields, except: .framing | .stamp)
         }
     }
 

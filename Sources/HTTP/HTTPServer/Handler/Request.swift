@@ -7,7 +7,7 @@ package import Reactor
 package struct Request: Sendable {
     private let dispatch: RoutedRequest
     private let address: SocketAddress
-    private let isSecure: Bool
+    package let isSecure: Bool
     package let isHTTP2: Bool
     package let body: [UInt8]
     /// The client's `X-Request-Id`, if it has 1 to 128 visible ASCII characters; otherwise a
@@ -44,6 +44,9 @@ package struct Request: Sendable {
     /// The percent-encoded query, without its question mark.
     package var rawQuery: String? { dispatch.head.query }
 
+    /// The percent-encoded path with its query.
+    package var rawTarget: String { dispatch.head.pathAndQuery }
+
     package var length: BodyLength { dispatch.head.length }
 
     package var version: HTTPVersion { dispatch.head.version }
@@ -69,6 +72,9 @@ package struct Request: Sendable {
 
     /// The client's address; without a path for a unix socket.
     package var client: SocketAddress { address }
+
+    /// The client's IP address; empty for a unix socket.
+    package var clientHost: String { if case .unix = address { "" } else { address.unmapped.host } }
 
     /// The scheme of the connection: `http` or `https`.
     package var scheme: String { isSecure ? "https" : "http" }

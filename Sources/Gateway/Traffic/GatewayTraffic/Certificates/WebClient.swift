@@ -90,9 +90,9 @@ private final class ReplyCollector: Sendable {
     func take(_ event: UpstreamEvent) -> Result<WebClient.Reply, OrderFailure>? {
         reply.withLock { reply in
             switch event {
-            case .head(let status, let fields, _):
-                reply.status = Int(status.code)
-                reply.fields = fields
+            case .head(let head, _):
+                reply.status = Int(head.status.code)
+                reply.fields = head.fields
             case .body(let bytes):
                 reply.body += bytes
                 if reply.body.count > ACMEResponse.bodyLimit {

@@ -93,7 +93,7 @@ final class GzipResponse: StreamedListener, StreamedClient {
             backlog.append(content)
             GzipQueue.of(loop).add(self)
         case .end(var trailers) where encoder != nil:
-            trailers.removeAll(like: GzipWish.ofPlainContent)
+            for name in GzipWish.ofPlainContent { trailers.remove(name) }
             ending = .end(trailers: trailers)
             GzipQueue.of(loop).add(self)
         case .fail where encoder != nil:

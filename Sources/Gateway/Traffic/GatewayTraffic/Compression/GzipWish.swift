@@ -15,7 +15,7 @@ struct GzipWish {
         "image/x-icon",
     ]
     /// What describes the bytes of the application's content.
-    static let ofPlainContent: FieldNames = [
+    static let ofPlainContent: [String] = [
         "accept-ranges", "content-digest", "content-md5", "digest", "repr-digest",
     ]
 
@@ -64,7 +64,7 @@ struct GzipWish {
         vary(&fields)
         guard isAccepted, !isPart, mayBegin() else { return false }
         fields.append(.contentEncoding, "gzip")
-        fields.removeAll(like: Self.ofPlainContent)
+        for name in Self.ofPlainContent { fields.remove(name) }
         // A strong tag promises the same bytes (RFC 9110 §8.8.1).
         if let tag = fields[.etag], !tag.hasPrefix("W/") { fields.set(.etag, "W/" + tag) }
         return true

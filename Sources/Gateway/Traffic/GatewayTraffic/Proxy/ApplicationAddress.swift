@@ -33,8 +33,8 @@ struct ApplicationAddress: Equatable, Sendable {
         self.publicAddress = publicAddress
     }
 
-    private static let fieldsOfRequests: FieldNames = ["origin", "referer", "destination"]
-    private static let fieldsOfResponses: FieldNames = ["location", "content-location"]
+    private static let fieldsOfRequests: [String] = ["origin", "referer", "destination"]
+    private static let fieldsOfResponses: [String] = ["location", "content-location"]
 
     /// Translates what a browser says of the application's pages.
     func translateRequest(_ fields: inout HeaderFields) {

@@ -39,8 +39,8 @@ struct ApplicationTarget: Equatable, Sendable {
 /// password. So they are believed from private addresses alone, where such proxies are.
 struct ForwardedAddress {
     private let request: Request
-    /// Whether the client may be a proxy.
-    private let isBelieved: Bool
+    /// Whether the client may be a proxy, and may speak of the path.
+    let isBelieved: Bool
 
     init(_ request: Request) {
         self.request = request
@@ -70,9 +70,6 @@ struct ForwardedAddress {
         let earlier = isBelieved ? request.fields.values(of: .forwardedFor) : []
         return (earlier + (client.map { [$0] } ?? [])).joined(separator: ", ")
     }
-
-    /// A client that is not believed says nothing of proxies before this node, or of the path.
-    var filter: RequestFilter { RequestFilter(isFromProxy: isBelieved, mayChangePath: isBelieved) }
 
     /// The path under which the proxy shows this node; empty if that is the root.
     private var outerPrefix: String {

@@ -17,7 +17,7 @@ struct Attempt {
 
     /// Sends the head to `instance`, or without one to the member's upstream.
     init(
-        _ head: RequestFrame,
+        _ head: ClientRequest,
         to member: String,
         _ instance: ServiceRoute.Attempt?,
         by proxy: RequestProxy,

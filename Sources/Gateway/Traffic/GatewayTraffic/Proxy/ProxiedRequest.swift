@@ -213,7 +213,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
 
     private func endBody(with sent: HeaderFields) {
         guard body.end() else { return }
-        let trailers: HeaderFields = RequestFilter.trailers(sent, after: accepted.clientFields)
+        let trailers: HeaderFields = sent.trailers(after: accepted.request.fields)
         failover?.keep(trailers: trailers)
         attempt?.finish(trailers: trailers)
     }
@@ -278,9 +278,14 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
     }
 
     /// Notes the head of the application's response, and returns that for the client.
-    private func response(to head: ResponseFrame) -> Response {
-        let relay: String? = attempt?.relay(of: proxy)
-        let response = accepted.frontend.response(head, from: failover?.home, through: relay)
+    private func response(to head: ResponseHead) -> Response {
+        var shown: ResponseHead = head
+        accepted.frontend.prepare(
+            &shown,
+            to: accepted.request,
+            home: { failover?.home },
+            relay: { attempt?.relay(of: proxy) }
+        )
         record.status = Int(head.status.code)
         record.respond(
             attemptedAt: failover?.attempt?.start,
@@ -288,10 +293,10 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
             proxy.monitor
         )
         failover?.responded(head.status)
-        return response
+        return Response(shown.status, fields: shown.fields)
     }
 
-    private func respond(_ head: ResponseFrame) {
+    private func respond(_ head: ResponseHead) {
         guard attempt != nil else { return }
         let reader = StreamEnding.Client(of: accepted.head)
         ticket.follow(head, to: reader)
@@ -303,7 +308,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
             return client?.perform(.begin(response(to: head), length: head.length)) ?? ()
         }
         // A member with 0.4.0 passes every 101 on.
-        guard UpgradeOffer(accepted.head.fields[.upgrade])?.isAccepted(by: head.fields) == true
+        guard UpgradeOffer(accepted.head[.upgrade])?.isAccepted(by: head.fields) == true
         else { return fail(.unwantedUpgrade) }
         reply = .upgraded(head.fields.upgradesToWebSocket ? WebSocketClose() : nil)
         body.upgrade()
@@ -376,7 +381,7 @@ final class ProxiedRequest: StreamedListener, TransportListener, AttemptWatcher 
         proxy.counts.failed.increment()
         record.fail(with: problem)
         if case .awaited = reply {
-            let response: Response = accepted.frontend.response(for: problem)
+            let response: Response = accepted.frontend.response(for: problem, to: accepted.request)
             record.status = Int(response.status.code)
             client?.perform(.respond(response))
         } else {

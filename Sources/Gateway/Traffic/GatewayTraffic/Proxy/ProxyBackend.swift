@@ -41,10 +41,6 @@ package struct ProxySettings: Sendable, Equatable {
 ///
 /// A node has one without an application, from which `serving` makes one for each.
 package final class ProxyBackend: Sendable {
-    /// Fields that the request has from this node, or not at all.
-    private static let replaced: FieldNames = ["expect", "pingd-login", "pingd-timeout"]
-    private static let replacedWithHost: FieldNames = replaced + ["host"]
-
     let settings: ProxySettings
     private let name: String
     /// What this node adds to `Via`.
@@ -103,7 +99,7 @@ package final class ProxyBackend: Sendable {
     }
 
     /// Returns the request for the application, or throws why `caller` may not make it.
-    func admit(_ head: RequestFrame, from caller: String) throws(ProxyRefusal) -> Admitted {
+    func admit(_ head: ClientRequest, from caller: String) throws(ProxyRefusal) -> Admitted {
         guard let upstream else {
             throw counted(
                 ProxyRefusal(.noUpstream, "It has no application; start its pingd with --upstream.")
@@ -122,8 +118,8 @@ package final class ProxyBackend: Sendable {
         }
         // Only a public listener proxies `Host`. Its visitors must not learn this node's name from
         // an application that shows its requests.
-        let isPublic: Bool = head.fields.contains(.host)
-        let address = PublicAddress(forwardedIn: head.fields).map {
+        let isPublic: Bool = head.contains(.host)
+        let address = PublicAddress(forwardedIn: head).map {
             ApplicationAddress(
                 authority,
                 isSecure: upstream.address.isSecure,
@@ -131,43 +127,45 @@ package final class ProxyBackend: Sendable {
                 keepsHost: settings.keepsHost
             )
         }
-        // The fields are filtered here too, because the peer may not have done it. Those of a
-        // visitor's request then need no change, and so no copy.
         let keepsHost: Bool =
-            address == nil && head.fields.containsOnce(.host)
-            && !head.fields.contains(.connection)
-        var fields = head.fields.forwardable(
-            except: keepsHost ? Self.replaced : Self.replacedWithHost
-        )
-        RequestFilter(isFromProxy: true, mayChangePath: !isPublic && settings.paths.isEmpty)
-            .apply(toHead: &fields)
-        if !isPublic, caller != name { fields.append(.via, via) }
-        address?.translateRequest(&fields)
-        if address?.publicAddress.prefix.isEmpty == true { fields.remove(.forwardedPrefix) }
+            address == nil && head.containsOnce(.host) && !head.contains(.connection)
+        var request: ClientRequest = head
+        request.target = target
+        // The fields are filtered here too, because the peer may not have done it.
+        request.dropHopByHop()
+        request.drop(.answered | .betweenNodes | (keepsHost ? .none : .host))
+        request.dropForgeries(isFromProxy: true, mayChangePath: !isPublic && settings.paths.isEmpty)
+        if !isPublic, caller != name { request.added.append(.via, via) }
+        address?.translateRequest(&request.fields)
+        if address?.publicAddress.prefix.isEmpty == true { request.fields.remove(.forwardedPrefix) }
         if !keepsHost {
-            fields.append(.host, address?.authority ?? head.fields[.host] ?? authority)
+            request.added.append(.host, address?.authority ?? head[.host] ?? authority)
         }
-        if head.isUpgrade, let offer = UpgradeOffer(head.fields[.upgrade]) {
-            fields.append(.upgrade, offer.text)
-        }
-        // The bytes of the other protocol are no body.
-        let length: ClientRequest.Length = head.isUpgrade ? .none : head.length
-        var request = ClientRequest(head.method, target, fields: fields, length: length)
-        if isPublic { request.timeout = Self.timeout(in: head.fields) }
-        if fields.logsInConnection {
-            // The address tells apart the clients of a proxy, and those of a node with 0.4.0.
-            let marks: [String] = [RequestProxy.loginField, "X-Forwarded-For"].map {
-                head.fields[$0] ?? ""
+        if head.isUpgrade {
+            if let offer = UpgradeOffer(head[.upgrade]) {
+                request.added.append(.upgrade, offer.text)
             }
-            request.loginOwner = (marks + [caller]).joined(separator: "\n")
+            // The bytes of the other protocol are no body.
+            request.length = .none
+        }
+        if isPublic { request.timeout = Self.timeout(in: head) }
+        if request.logsInConnection {
+            request.loginOwner = Self.owner(ofLogin: head.fields, at: caller)
         }
         return Admitted(request: request, upstream: upstream, address: address)
     }
 
     /// The `timeout` of a visitor's site.
-    private static func timeout(in fields: HeaderFields) -> Duration? {
-        guard let time = fields[.pingdTimeout].flatMap({ Int($0) }), time > 0 else { return nil }
+    private static func timeout(in head: ClientRequest) -> Duration? {
+        guard let time = head[.pingdTimeout].flatMap({ Int($0) }), time > 0 else { return nil }
         return min(.milliseconds(time), ProxySettings.longestTimeout)
+    }
+
+    /// The address tells apart the clients of a proxy, and those of a node with 0.4.0.
+    private static func owner(ofLogin fields: HeaderFields, at caller: String) -> String {
+        [fields[RequestProxy.loginField] ?? "", fields[.forwardedFor] ?? "", caller].joined(
+            separator: "\n"
+        )
     }
 
     private func counted(_ refusal: ProxyRefusal) -> ProxyRefusal {

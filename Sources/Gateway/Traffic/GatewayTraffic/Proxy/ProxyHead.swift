@@ -10,14 +10,6 @@ import TextForms
 
 /// Rewrites the heads of proxied requests and responses.
 package struct ProxyHead: Sendable {
-    /// Fields that the proxied request has from this node, or not at all.
-    ///
-    /// `Forwarded` names the host, and the proxied head has the expectation of its own.
-    private static let replaced: FieldNames = [
-        "host", "expect", "http2-settings", "x-forwarded-for", "x-forwarded-host",
-        "x-forwarded-proto", "x-forwarded-prefix", "pingd-login", "pingd-timeout",
-    ]
-
     /// This node's name as `Via` has it.
     private let token: String
     private let (viaHTTP10, viaHTTP11): (String, String)
@@ -41,47 +33,21 @@ package struct ProxyHead: Sendable {
         _ request: Request,
         at target: ApplicationTarget,
         hidesToken: Bool
-    ) throws(Problem) -> RequestFrame {
+    ) throws(Problem) -> ClientRequest {
         guard !hasPassed(request.fields) else { throw .proxyLoop }
-        var fields = request.fields.forwardable(except: Self.replaced)
-        fields.reserve(384)
-        if hidesToken { fields.remove(.authorization) }
-        fields.append(.via, request.version == .http10 ? viaHTTP10 : viaHTTP11)
-        addAddresses(request, target.address, to: &fields)
-        return Self.proxied(request, path: target.path, fields)
-    }
-
-    /// Completes a head with the request's ID, query, length, and wish for another protocol.
-    static func proxied(_ request: Request, path: String, _ fields: consuming HeaderFields)
-        -> RequestFrame
-    {
-        if !fields.contains(.requestID) { fields.append(.requestID, request.id) }
-        let upgrade = Self.upgrade(request)
-        if let upgrade { fields.append(.upgrade, upgrade.text) }
-        let length: ClientRequest.Length =
-            switch request.length {
-            // The bytes of the other protocol are the body.
-            case .none: upgrade == nil ? .none : .chunked
-            case .bytes(let count): .known(count)
-            case .chunked: .chunked
-            }
-        return RequestFrame(
-            request.method,
-            request.rawQuery.map { path + "?" + $0 } ?? path,
-            fields: fields,
-            length: length,
-            expectsContinue: request.expectsContinue,
-            isUpgrade: upgrade != nil
+        var head = ClientRequest(
+            passing: request,
+            to: request.rawQuery.map { target.path + "?" + $0 } ?? target.path
         )
-    }
-
-    /// The protocols to go over to.
-    ///
-    /// A server may ignore the wish (RFC 9110 §7.8), and this one does if the request has a body,
-    /// and for HTTP/2, which every client can do without.
-    private static func upgrade(_ request: Request) -> UpgradeOffer? {
-        guard request.version == .http11, request.length == .none else { return nil }
-        return UpgradeOffer(request.fields.wantedUpgrade)
+        // `Forwarded` names the host.
+        head.drop(.host | .answered | .forwarding | .betweenNodes)
+        let earlier = ForwardedAddress(request)
+        head.dropForgeries(isFromProxy: earlier.isBelieved, mayChangePath: earlier.isBelieved)
+        if hidesToken, head.contains(.authorization) { head.fields.remove(.authorization) }
+        head.added.append(.via, request.version == .http10 ? viaHTTP10 : viaHTTP11)
+        addAddresses(request, target.address, after: earlier, to: &head.added)
+        head.addIDAndUpgrade(of: request)
+        return head
     }
 
     /// Whether `Via` names this node (RFC 9110 §7.6.3).
@@ -98,14 +64,13 @@ package struct ProxyHead: Sendable {
     private func addAddresses(
         _ request: Request,
         _ address: PublicAddress,
+        after earlier: ForwardedAddress,
         to fields: inout HeaderFields
     ) {
         let client = Self.clientAddress(request.client)
         let node = client.map { $0.utf8.contains(UInt8(ascii: ":")) ? "\"[\($0)]\"" : $0 }
         // A host has neither quotation marks nor backslashes: nothing needs an escape (RFC 7239).
         let host = address.authority.isEmpty ? "" : ";host=\"\(address.authority)\""
-        let earlier = ForwardedAddress(request)
-        earlier.filter.apply(toHead: &fields)
         fields.append("Forwarded", "for=\(node ?? "unknown")\(host);proto=\(address.scheme)")
         let clients = earlier.clients(client)
         if !clients.isEmpty { fields.append(.forwardedFor, clients) }
@@ -119,18 +84,48 @@ package struct ProxyHead: Sendable {
         if case .unix = address { nil } else { address.unmapped.host }
     }
 
-    /// Returns the head of the response for the client.
-    func response(
-        _ head: ResponseFrame,
-        to target: ApplicationTarget
-    ) -> (response: Response, length: Int?) {
-        var fields = head.fields
+    /// Changes the head of a response for the client.
+    func translate(_ fields: inout HeaderFields, ofResponseTo target: ApplicationTarget) {
         target.address.translate(&fields, of: target.path)
         // It would send clients of the whole node to another server (RFC 7838).
         fields.remove("Alt-Svc")
-        fields.reserve(8 + viaHTTP11.utf8.count)
+        fields.reserve(96 + viaHTTP11.utf8.count)
         fields.append(.via, viaHTTP11)
-        return (Response(head.status, fields: fields), head.length)
+    }
+}
+
+extension ClientRequest {
+    /// A client's request as an intermediary passes it on, before the filters of its listener.
+    init(passing request: Request, to target: String) {
+        let length: Length =
+            switch request.length {
+            case .none: .none
+            case .bytes(let count): .known(count)
+            case .chunked: .chunked
+            }
+        self.init(
+            request.method,
+            target,
+            fields: request.fields,
+            length: length,
+            expectsContinue: request.expectsContinue
+        )
+        added.reserve(320)
+        dropHopByHop()
+    }
+
+    /// Completes the head with the request's ID, and its wish for another protocol.
+    ///
+    /// A server may ignore the wish (RFC 9110 §7.8), and this one does if the request has a body,
+    /// and for HTTP/2, which every client can do without.
+    mutating func addIDAndUpgrade(of request: Request) {
+        if !contains(.requestID) { added.append(.requestID, request.id) }
+        guard let offer = UpgradeOffer(request.fields.wantedUpgrade), request.version == .http11,
+            length == .none
+        else { return }
+        added.append(.upgrade, offer.text)
+        // The bytes of the other protocol are the body.
+        (isUpgrade, length) = (true, .chunked)
     }
 }
 

@@ -153,12 +153,22 @@ package struct ProxyRoute: Sendable {
 }
 
 /// Shows an application to clients of the API, who may know the members.
-struct ProxyFrontend: Frontend {
-    let heads: ProxyHead
-    let target: ApplicationTarget
-    let hidesToken: Bool
+final class ProxyFrontend: Frontend {
+    private let heads: ProxyHead
+    private let target: ApplicationTarget
+    private let hidesToken: Bool
 
-    func head(of request: Request) throws(Problem) -> RequestFrame {
+    init(heads: ProxyHead, target: ApplicationTarget, hidesToken: Bool) {
+        self.heads = heads
+        self.target = target
+        self.hidesToken = hidesToken
+    }
+
+    var policy: SitePolicy? { nil }
+
+    func forwardedClient(of request: Request) -> String? { nil }
+
+    func head(of request: Request) throws(Problem) -> ClientRequest {
         try heads.request(request, at: target, hidesToken: hidesToken)
     }
 
@@ -166,14 +176,20 @@ struct ProxyFrontend: Frontend {
         request.fields[Failover.keyField].flatMap { $0.isEmpty ? nil : .owner(Ownership(of: $0)) }
     }
 
-    func response(_ head: ResponseFrame, from instance: InstanceKey?, through relay: String?)
-        -> Response
-    {
-        var response: Response = heads.response(head, to: target).response
-        if let instance { response.fields.nameMember(instance.member) }
-        response.fields.nameDetour(through: relay)
-        return response
+    func prepare(
+        _ head: inout ResponseHead,
+        to request: Request,
+        home: () -> InstanceKey?,
+        relay: () -> String?
+    ) {
+        var fields: HeaderFields = head.fields
+        heads.translate(&fields, ofResponseTo: target)
+        if let instance = home() { fields.nameMember(instance.member) }
+        fields.nameDetour(through: relay())
+        head.fields = fields
     }
 
-    func response(for problem: Problem) -> Response { problem.response }
+    func responseTrailers(_ trailers: HeaderFields) -> HeaderFields { trailers }
+
+    func response(for problem: Problem, to request: Request) -> Response { problem.response }
 }

@@ -17,12 +17,12 @@ struct PublicAddress: Equatable, Sendable {
     /// The path of the application's root, without the last slash.
     var prefix: String
 
-    /// The address that the other node has told in `fields`; `nil` if that is an older pingd.
-    init?(forwardedIn fields: HeaderFields) {
-        guard let prefix = fields[.forwardedPrefix] else { return nil }
+    /// The address that the other node has told; `nil` if that is an older pingd.
+    init?(forwardedIn head: ClientRequest) {
+        guard let prefix = head[.forwardedPrefix] else { return nil }
         self.prefix = prefix
-        authority = fields[.forwardedHost] ?? ""
-        scheme = fields[.forwardedProto] ?? "http"
+        authority = head[.forwardedHost] ?? ""
+        scheme = head[.forwardedProto] ?? "http"
     }
 
     init(scheme: String = "http", authority: String = "", prefix: String) {
@@ -34,7 +34,7 @@ struct PublicAddress: Equatable, Sendable {
     // MARK: Responses
 
     /// The fields in which a response names addresses, and cookies.
-    private static let fields: FieldNames = [
+    private static let fields: [String] = [
         "location", "content-location", "service-worker-allowed", "refresh", "set-cookie",
     ]
 

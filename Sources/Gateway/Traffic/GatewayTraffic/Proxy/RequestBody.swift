@@ -23,7 +23,7 @@ struct RequestBody {
     private var received: Int = 0
     private let limit: Int
 
-    init(of head: RequestFrame, wanted: Int, limit: Int?) {
+    init(of head: ClientRequest, wanted: Int, limit: Int?) {
         self.wanted = wanted
         self.limit = head.isUpgrade ? .max : limit ?? .max
         phase =

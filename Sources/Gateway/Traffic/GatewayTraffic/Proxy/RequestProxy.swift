@@ -10,28 +10,29 @@ import Memberlist
 import Reactor
 import ServiceRouting
 
-/// How a listener shows an application to the client of one request.
-protocol Frontend: Sendable {
-    /// The client's IP address as a trusted proxy has given it.
-    var forwardedClient: String? { get }
-    /// `nil` unless the client is a visitor of a public site.
+/// How a listener shows an application to its clients.
+protocol Frontend: AnyObject, Sendable {
+    /// `nil` unless the clients are visitors of a public site.
     var policy: SitePolicy? { get }
 
+    /// The client's IP address as a trusted proxy has given it.
+    func forwardedClient(of request: Request) -> String?
     /// The head for the application; throws if the request must not be proxied.
-    func head(of request: Request) throws(Problem) -> RequestFrame
+    func head(of request: Request) throws(Problem) -> ClientRequest
     /// The instance that a sticky request wants.
     func key(of request: Request) -> Affinity?
-    /// The head for the client; `instance` is given if this node has chosen it.
-    func response(_ head: ResponseFrame, from instance: InstanceKey?, through relay: String?)
-        -> Response
+    /// Changes the head for the client.
+    ///
+    /// - `home`: the instance that the client should come back to, if this node has chosen one.
+    /// - `relay`: the third member through which the response has come.
+    func prepare(
+        _ head: inout ResponseHead,
+        to request: Request,
+        home: () -> InstanceKey?,
+        relay: () -> String?
+    )
     func responseTrailers(_ trailers: HeaderFields) -> HeaderFields
-    func response(for problem: Problem) -> Response
-}
-
-extension Frontend {
-    var forwardedClient: String? { nil }
-    var policy: SitePolicy? { nil }
-    func responseTrailers(_ trailers: HeaderFields) -> HeaderFields { trailers }
+    func response(for problem: Problem, to request: Request) -> Response
 }
 
 /// Begins the requests of all listeners to applications.
@@ -44,9 +45,8 @@ package final class RequestProxy: Sendable {
 
     /// A request that is accepted, and has no instance yet.
     struct Accepted {
-        var head: RequestFrame
-        /// The fields as the client has sent them, which its trailers must not repeat.
-        let clientFields: HeaderFields
+        var head: ClientRequest
+        let request: Request
         let key: Affinity?
         let destination: Destination
         let frontend: any Frontend
@@ -107,26 +107,26 @@ package final class RequestProxy: Sendable {
     ) -> StreamedReply {
         var record = RequestRecord(.request(request))
         record.site = site
-        record.forwardedClient = frontend.forwardedClient
+        record.forwardedClient = frontend.forwardedClient(of: request)
         if case .service(let route) = destination { record.service = route.series }
         let hops = ForwardLimit(request, hops: hops(to: destination))
         if hops == .reached { return .now(ForwardLimit.response(to: request.method)) }
         do throws(Problem) {
-            var head: RequestFrame = try frontend.head(of: request)
+            var head: ClientRequest = try frontend.head(of: request)
             if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
-            if head.fields.logsInConnection {
+            if head.logsInConnection {
                 // No client can compute this value, because each process hashes with a random key.
-                head.fields.append(
+                head.added.append(
                     Self.loginField,
                     "\(UInt(bitPattern: client.connection.hashValue))"
                 )
             }
             let policy: SitePolicy? = frontend.policy
-            let collects: Bool = policy?.buffers == true && uploads.collects(head)
+            let collects: Bool = policy?.buffers == true && uploads.collects(head, request.fields)
             if collects { head.expectsContinue = false }
             let accepted = Accepted(
                 head: head,
-                clientFields: request.fields,
+                request: request,
                 key: frontend.key(of: request),
                 destination: destination,
                 frontend: frontend
@@ -147,7 +147,7 @@ package final class RequestProxy: Sendable {
             if policy?.compresses == true { listener = GzipResponse(to: request, of: listener) }
             return .attach(timeout: timeout(of: policy), listener)
         } catch {
-            return refuse(record, error, with: frontend.response(for: error))
+            return refuse(record, error, with: frontend.response(for: error, to: request))
         }
     }
 

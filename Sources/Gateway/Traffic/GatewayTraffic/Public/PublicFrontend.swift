@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayAPI
 import GatewayCluster
 import GatewayRequests
@@ -9,95 +10,83 @@ import Reactor
 import ServiceRouting
 import TextForms
 
-/// Shows an application to a visitor, who must learn nothing about the cluster.
-struct PublicFrontend: Frontend {
+/// Shows an application to the visitors of one route, who must learn nothing about the cluster.
+///
+/// It is made when the settings change: one for visitors with TLS, and one for those without.
+final class PublicFrontend: Frontend {
     /// The name of all public listeners in `CDN-Loop` (RFC 8586).
     ///
     /// They add no `Via`, because nginx does not compress the response to a request that has one.
-    private static let pseudonym: String = "pingd-public"
+    private static var pseudonym: String { "pingd-public" }
     /// How many public listeners a request may pass; one site may hand a request to another.
     private static let passes: Int = 4
-    /// How many entries of `X-Forwarded-For` are searched for the visitor.
-    private static let proxyLimit: Int = 16
-
-    private static let replaced: FieldNames = ["host", "expect", "http2-settings"]
-    /// Fields that only nodes write.
-    ///
-    /// With `X-Forwarded-Prefix`, the instance's node would rewrite addresses.
-    private static let ofNodes: FieldNames = [
-        "pingd-", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-forwarded-prefix",
-    ]
     /// Fields of a response that can name members, or ports of the application.
-    private static let hidden: FieldNames = ["pingd-", "via", "alt-svc"]
+    private static var hidden: FieldRoles { .ofNodes | .revealing }
 
-    let forwardedClient: String?
-    private let isFromProxy: Bool
-    /// Whether the visitor uses TLS, with this node or with a trusted proxy.
+    let site: SitePolicy
+    /// Whether the visitors use TLS, with this node or with a trusted proxy.
     let isSecure: Bool
+    private let proxies: TrustedProxies
+    private let pages: ErrorPages
+    /// The password files of the whole host, whose passwords a browser may send to any path.
+    private let hostPasswords: [PasswordFile]
+    private let cookie: StickyCookie?
+    private let isStickyByAddress: Bool
 
-    init(_ request: Request, trusting proxies: TrustedProxies) {
-        isFromProxy = proxies.contains(request.client)
-        forwardedClient = isFromProxy ? Self.visitor(in: request.fields, behind: proxies) : nil
-        let scheme: String? = isFromProxy ? request.fields[.forwardedProto] : nil
-        let first: String? = scheme?.part(before: ",").withoutOuterSpace.lowercased()
-        // Traefik writes `wss` for a WebSocket.
-        isSecure = first ?? request.scheme == "https" || first == "wss"
+    init(
+        _ settings: PublicSettings,
+        isSecure: Bool,
+        _ policy: SitePolicy = .standard,
+        to service: ServiceName? = nil,
+        hostPasswords: [PasswordFile] = []
+    ) {
+        let stickiness: Stickiness? = service.flatMap { settings.stickiness[$0] }
+        site = policy.over(isSecure: isSecure)
+        self.isSecure = isSecure
+        proxies = settings.proxies
+        pages = settings.pages
+        self.hostPasswords = hostPasswords
+        cookie = stickiness == .cookie ? service.map(StickyCookie.init) : nil
+        isStickyByAddress = stickiness == .address
     }
 
-    /// The last address that is not a trusted proxy's; the visitor may have made up those before.
-    static func visitor(in fields: HeaderFields, behind proxies: TrustedProxies) -> String? {
-        let entries: [String] = fields.values(of: .forwardedFor).flatMap {
-            $0.parts(separatedBy: ",")
-        }
-        var visitor: SocketAddress?
-        for entry in entries.reversed().prefix(proxyLimit) {
-            let host: Substring = HostPort(typed: entry.withoutOuterSpace[...]).host.trimmed {
-                $0 == "[" || $0 == "]"
-            }
-            guard let address = SocketAddress(literal: String(host), port: 0) else { break }
-            visitor = address
-            guard proxies.contains(address) else { break }
-        }
-        return visitor?.unmapped.host
+    var policy: SitePolicy? { site }
+
+    func forwardedClient(of request: Request) -> String? {
+        proxies.contains(request.client) ? proxies.visitor(in: request.fields) : nil
     }
 
-    /// The address by which a site admits a visitor; `nil` if a trusted proxy's is not valid.
-    static func address(
-        of client: SocketAddress,
-        _ fields: HeaderFields,
-        trusting proxies: TrustedProxies
-    )
-        -> SocketAddress?
-    {
-        guard proxies.contains(client), fields.contains(.forwardedFor) else { return client }
-        return visitor(in: fields, behind: proxies).flatMap { SocketAddress(literal: $0, port: 0) }
-    }
+    // MARK: The request
 
-    func head(of request: Request) throws(Problem) -> RequestFrame {
-        guard !Self.isInLoop(request.fields) else { throw .proxyLoop }
-        var fields: HeaderFields = request.fields.forwardable(except: Self.replaced)
+    func head(of request: Request) throws(Problem) -> ClientRequest {
+        let fields: HeaderFields = request.fields
+        guard !Self.isInLoop(fields) else { throw .proxyLoop }
+        let isFromProxy: Bool = proxies.contains(request.client)
+        var head = ClientRequest(passing: request, to: request.rawTarget)
+        // With `X-Forwarded-Prefix`, the instance's node would rewrite addresses.
+        head.drop(.host | .answered | .ofNodes | .forwarding)
         // Few proxies remove the fields that change the path.
-        RequestFilter(isFromProxy: isFromProxy, mayChangePath: false).apply(toHead: &fields)
-        fields.removeAll(like: Self.ofNodes)
-        fields.reserve(320)
+        head.dropForgeries(isFromProxy: isFromProxy, mayChangePath: false)
         // Added anew, because `Connection: Host` would remove it.
-        let host: String = request.fields[.host] ?? ""
-        fields.append(.host, host)
-        fields.append(.cdnLoop, Self.pseudonym)
-        var clients: String =
-            if case .unix = request.client { "" } else { request.client.unmapped.host }
+        let host: String = fields[.host] ?? ""
+        head.added.append(.host, host)
+        head.added.append(.cdnLoop, Self.pseudonym)
+        var clients: String = request.clientHost
         if isFromProxy {
-            clients = (request.fields.values(of: .forwardedFor) + [clients]).filter {
-                !$0.isEmpty
-            }.joined(separator: ", ")
+            clients = (fields.values(of: .forwardedFor) + [clients]).filter { !$0.isEmpty }.joined(
+                separator: ", "
+            )
         }
-        if !clients.isEmpty { fields.append(.forwardedFor, clients) }
-        fields.append(
-            .forwardedHost,
-            isFromProxy ? request.fields[.forwardedHost] ?? host : host
-        )
-        fields.append(.forwardedProto, isSecure ? "https" : "http")
-        return ProxyHead.proxied(request, path: request.path, fields)
+        if !clients.isEmpty { head.added.append(.forwardedFor, clients) }
+        head.added.append(.forwardedHost, isFromProxy ? fields[.forwardedHost] ?? host : host)
+        head.added.append(.forwardedProto, isSecure ? "https" : "http")
+        head.addIDAndUpgrade(of: request)
+        cookie?.remove(from: &head.fields)
+        if site.passwords != nil || hasPasswordOfHost(fields) { head.fields.remove(.authorization) }
+        if let timeout = site.timeout {
+            head.added.append(.pingdTimeout, "\(timeout.nanoseconds / 1_000_000)")
+        }
+        return head
     }
 
     /// Counts `Via` too, in which 0.4.0 writes the name.
@@ -108,32 +97,91 @@ struct PublicFrontend: Frontend {
             .count { $0.withoutOuterSpace.hasSuffix(pseudonym) } >= passes
     }
 
-    var policy: SitePolicy? { .standard }
+    /// After a login at `/admin`, a browser sends the password to all of `/` (RFC 7617 §2.2).
+    private func hasPasswordOfHost(_ fields: HeaderFields) -> Bool {
+        guard !hostPasswords.isEmpty, let user = BasicCredentials(ofVisitor: fields)?.user else {
+            return false
+        }
+        return hostPasswords.contains { $0.hash(of: user) != nil }
+    }
 
-    /// A visitor cannot choose the instance.
-    func key(of request: Request) -> Affinity? { nil }
+    func key(of request: Request) -> Affinity? {
+        guard isStickyByAddress else {
+            return cookie?.instance(in: request.fields).map(Affinity.instance)
+        }
+        let named = forwardedClient(of: request).flatMap { SocketAddress(literal: $0, port: 0) }
+        return Affinity(of: named ?? request.client)
+    }
 
-    func response(_ head: ResponseFrame, from instance: InstanceKey?, through relay: String?)
-        -> Response
-    {
-        var fields: HeaderFields = head.fields
-        fields.removeAll(like: Self.hidden)
-        return Response(head.status, fields: fields)
+    // MARK: The response
+
+    /// Sets the cookie only if it changes, so that a late response cannot undo a move.
+    func prepare(
+        _ head: inout ResponseHead,
+        to request: Request,
+        home: () -> InstanceKey?,
+        relay: () -> String?
+    ) {
+        head.drop(Self.hidden)
+        if site.hasHeaders { site.apply(to: &head.fields, of: head.status) }
+        guard let cookie, let instance = home(),
+            cookie.instance(in: request.fields)?.matches(instance) != true
+        else { return }
+        cookie.set(to: instance, isSecure: isSecure, in: &head.fields)
     }
 
     func responseTrailers(_ trailers: HeaderFields) -> HeaderFields {
-        var fields: HeaderFields = trailers
-        fields.removeAll(like: Self.hidden)
-        return fields
+        trailers.without(Self.hidden)
     }
 
     /// A missing or busy service is no fault of the visitor, and a 404 would have search engines
     /// forget the page.
-    func response(for problem: Problem) -> Response {
-        switch problem.body.status {
-        case 404, 409, 429: .bare(.serviceUnavailable)
-        case let status: .bare(HTTPStatus(UInt16(clamping: status)))
+    func response(for problem: Problem, to request: Request) -> Response {
+        let bare: Response =
+            switch problem.body.status {
+            case 404, 409, 429: .bare(.serviceUnavailable)
+            case let status: .bare(HTTPStatus(UInt16(clamping: status)))
+            }
+        let host: String = SiteTable.host(of: request.fields[.host] ?? "")
+        return site.applied(to: pages.applied(to: bare, at: host))
+    }
+}
+
+/// What the proxies in front of this node say about a visitor.
+extension TrustedProxies {
+    /// How many entries of `X-Forwarded-For` are searched for the visitor.
+    private static let proxyLimit: Int = 16
+
+    /// Whether the visitor uses TLS, with this node or with a trusted proxy.
+    func isSecure(_ request: Request) -> Bool {
+        guard contains(request.client), let schemes = request.fields[.forwardedProto] else {
+            return request.isSecure
         }
+        // Traefik writes `wss` for a WebSocket.
+        return ["https", "wss"].contains(schemes.part(before: ",").withoutOuterSpace.lowercased())
+    }
+
+    /// The last address that is not a trusted proxy's; the visitor may have made up those before.
+    func visitor(in fields: HeaderFields) -> String? {
+        let entries: [String] = fields.values(of: .forwardedFor).flatMap {
+            $0.parts(separatedBy: ",")
+        }
+        var visitor: SocketAddress?
+        for entry in entries.reversed().prefix(Self.proxyLimit) {
+            let host: Substring = HostPort(typed: entry.withoutOuterSpace[...]).host.trimmed {
+                $0 == "[" || $0 == "]"
+            }
+            guard let address = SocketAddress(literal: String(host), port: 0) else { break }
+            visitor = address
+            guard contains(address) else { break }
+        }
+        return visitor?.unmapped.host
+    }
+
+    /// The address by which a site admits a visitor; `nil` if a trusted proxy's is not valid.
+    func address(of client: SocketAddress, _ fields: HeaderFields) -> SocketAddress? {
+        guard contains(client), fields.contains(.forwardedFor) else { return client }
+        return visitor(in: fields).flatMap { SocketAddress(literal: $0, port: 0) }
     }
 }
 

@@ -19,6 +19,8 @@ package final class PublicRoute: Sendable {
         let settings: PublicSettings
         let sites: SiteTable
         let list: SiteList
+        /// For the visitors of hosts that are not served.
+        let strangers: PublicFrontend
 
         init(_ settings: PublicSettings, _ proxy: RequestProxy) {
             self.settings = settings
@@ -27,6 +29,7 @@ package final class PublicRoute: Sendable {
                 .init(route: proxy.traffic.route, tally: proxy.monitor.tally)
             )
             list = SiteList(settings)
+            strangers = PublicFrontend(settings, isSecure: false)
         }
     }
 
@@ -155,7 +158,7 @@ package final class PublicRoute: Sendable {
             route.key != nil || site.isRedirected, head.path.hasPrefix("/")
         else { return ChallengeFiles.isChallenge(head.path) }
         let visitor = head.client.flatMap {
-            PublicFrontend.address(of: $0, head.fields, trusting: rules.settings.proxies)
+            rules.settings.proxies.address(of: $0, head.fields)
         }
         return route.policy.allows(visitor)
             && route.policy.passwords.map { passwords.mayBeRight(head.fields, in: $0) } != false
@@ -171,22 +174,22 @@ package final class PublicRoute: Sendable {
         }
         let isChallenge: Bool = ChallengeFiles.isChallenge(path)
         if isChallenge, let reply = challenge(request, client, rules.settings) { return reply }
-        let frontend = PublicFrontend(request, trusting: rules.settings.proxies)
         guard let (host, site) = rules.sites.site(at: request.fields[.host] ?? "") else {
             // A browser reuses a connection for each host of its certificate, until it gets 421.
             let status: HTTPStatus = request.isHTTP2 ? HTTPStatus(421) : .notFound
-            return answer(request, frontend, .bare(status), error: "not-found", .standard)
+            return answer(request, rules.strangers, .bare(status), error: "not-found")
         }
         let found: SiteRoute? = site.route(to: path)
-        let policy: SitePolicy = (found ?? site.whole).policy
+        let frontend: PublicFrontend = (found ?? site.whole).frontend(
+            isSecure: rules.settings.proxies.isSecure(request)
+        )
         func reply(_ response: Response, error: String? = nil) -> StreamedReply {
-            answer(request, frontend, response, error: error, policy)
+            answer(request, frontend, response, error: error)
         }
         guard let route = found else { return reply(.bare(.badRequest), error: "bad-request") }
         let upgrade: SecureRedirect? = isChallenge ? nil : redirect
-        guard let key = route.tally, let service = route.service, path.hasPrefix("/") else {
-            guard site.isRedirected, path.hasPrefix("/"),
-                let target = rules.settings.redirect(of: host)
+        guard route.service != nil, path != "*" else {
+            guard site.isRedirected, path != "*", let target = rules.settings.redirect(of: host)
             else { return reply(.bare(.notFound), error: "not-found") }
             return reply(
                 target.response(
@@ -200,54 +203,37 @@ package final class PublicRoute: Sendable {
         // A password is not asked for in clear text while its site waits for a certificate.
         if let upgrade, !frontend.isSecure,
             site.requiresTLS ?? rules.settings.requiresTLS(host)
-                || policy.passwords != nil && rules.settings.isOrdered(host)
+                || route.policy.passwords != nil && rules.settings.isOrdered(host)
         {
             return reply(upgrade.response(to: request, at: host))
         }
-        if !isChallenge, rules.settings.isInMaintenance(host) {
+        if !isChallenge, site.isInMaintenance ?? rules.settings.isInMaintenance(host) {
             return reply(rules.settings.pages.maintenance(at: host), error: "maintenance")
         }
         if let refusal = request.refusalOfGRPC { return reply(refusal, error: "grpc") }
-        guard !route.isPlain else {
-            return proxy.serve(request, client, frontend: frontend, to: .service(service), for: key)
-        }
-        let own = SiteFrontend(frontend, of: request, at: host, route, rules.settings.pages)
-        return guarded(request, frontend, by: route, rules.settings.proxies) { [proxy] in
-            proxy.serve(request, client, frontend: own, to: .service(service), for: key)
-        }
+        guard route.policy.isGuarded else { return pass(request, client, route, frontend) }
+        let visitor = rules.settings.proxies.address(of: request.client, request.fields)
+        return check(visitor, request, client, route, frontend)
     }
 
-    /// Calls `serve` if the request has passed the policy's networks, password and size.
-    private func guarded(
+    /// Passes the request on if the visitor is in the policy's networks, and has its password.
+    private func check(
+        _ visitor: SocketAddress?,
         _ request: Request,
-        _ frontend: PublicFrontend,
-        by route: SiteRoute,
-        _ proxies: TrustedProxies,
-        serve: @escaping () -> StreamedReply
+        _ client: StreamedExchange,
+        _ route: SiteRoute,
+        _ frontend: PublicFrontend
     ) -> StreamedReply {
-        let policy: SitePolicy = route.policy
-        let visitor =
-            policy.isGuarded
-            ? PublicFrontend.address(of: request.client, request.fields, trusting: proxies) : nil
-        guard policy.allows(visitor) else {
-            return answer(request, frontend, .bare(.forbidden), error: "forbidden", policy)
+        guard route.policy.allows(visitor) else {
+            return answer(request, frontend, .bare(.forbidden), error: "forbidden")
         }
         func proceed(_ verdict: PasswordGate.Verdict) -> StreamedReply {
-            if let (response, error) = verdict.refusal(in: route.realm) {
-                return answer(request, frontend, response, error: error, policy)
+            guard let (response, error) = verdict.refusal(in: route.realm) else {
+                return pass(request, client, route, frontend)
             }
-            guard case .bytes(let count) = request.length, count > policy.maxBody else {
-                return serve()
-            }
-            return answer(
-                request,
-                frontend,
-                .bare(.contentTooLarge),
-                error: RequestRecord.bodyTooLarge,
-                policy
-            )
+            return answer(request, frontend, response, error: error)
         }
-        guard let file = policy.passwords else { return proceed(.right) }
+        guard let file = route.policy.passwords else { return proceed(.right) }
         let source = PasswordGate.Source(visitor, at: route.key)
         if let verdict = passwords.check(request.fields, of: source, in: file, later: nil) {
             return proceed(verdict)
@@ -259,7 +245,32 @@ package final class PublicRoute: Sendable {
             },
             then: proceed
         )
-        return .attach(timeout: proxy.timeout(of: policy), login)
+        return .attach(timeout: proxy.timeout(of: route.policy), login)
+    }
+
+    /// Passes the request to the route's service, unless its body is too large.
+    private func pass(
+        _ request: Request,
+        _ client: StreamedExchange,
+        _ route: SiteRoute,
+        _ frontend: PublicFrontend
+    ) -> StreamedReply {
+        if case .bytes(let count) = request.length, count > route.policy.maxBody {
+            return answer(
+                request,
+                frontend,
+                .bare(.contentTooLarge),
+                error: RequestRecord.bodyTooLarge
+            )
+        }
+        guard let service = route.service else { return .now(.bare(.notFound)) }
+        return proxy.serve(
+            request,
+            client,
+            frontend: frontend,
+            to: .service(service),
+            for: route.tally
+        )
     }
 
     /// Responds in place of an application, with a line in the access log.
@@ -267,15 +278,14 @@ package final class PublicRoute: Sendable {
         _ request: Request,
         _ frontend: PublicFrontend,
         _ response: Response,
-        error: String?,
-        _ policy: SitePolicy
+        error: String?
     ) -> StreamedReply {
         var record = RequestRecord(.request(request))
-        record.forwardedClient = frontend.forwardedClient
+        record.forwardedClient = frontend.forwardedClient(of: request)
         record.status = Int(response.status.code)
         record.error = error
         monitor.note(record)
-        return .now(policy.over(isSecure: frontend.isSecure).applied(to: response))
+        return .now(frontend.site.applied(to: response))
     }
 
     /// Answers for any host, so that a site can have its certificate before it is published.

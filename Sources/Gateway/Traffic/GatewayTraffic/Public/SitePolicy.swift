@@ -135,18 +135,21 @@ final class SitePolicy: Sendable {
         return allowed.contains { $0.contains(Endpoint(visitor).address) }
     }
 
+    var hasHeaders: Bool { !headers.isEmpty }
+
     func applied(to response: consuming Response) -> Response {
-        guard !headers.isEmpty else { return response }
-        var fields: HeaderFields = response.fields
+        let status: HTTPStatus = response.status
+        if hasHeaders { apply(to: &response.fields, of: status) }
+        return response
+    }
+
+    func apply(to fields: inout HeaderFields, of status: HTTPStatus) {
         fields.reserve(256)
-        let isError: Bool = response.status.code >= 400
         for header in headers {
             fields.remove(header.name)
-            let value: String = isError ? header.valueForErrors : header.value
+            let value: String = status.code >= 400 ? header.valueForErrors : header.value
             if !value.isEmpty { fields.append(header.name, value) }
         }
-        response.fields = fields
-        return response
     }
 
     /// For each key that is not at its default, a digest by which gateways compare it.

@@ -54,13 +54,9 @@ final class SiteRoute: Sendable {
     let service: ServiceRoute?
     let tally: SiteTally?
     let policy: SitePolicy
-    let stickiness: Stickiness?
-    /// The password files of the whole host, whose passwords a browser may send to any path.
-    let hostPasswords: [PasswordFile]
     /// Differs between the password files of a host, so that a browser keeps a login for each.
     let realm: String
-    /// Whether a `PublicFrontend` alone serves its requests.
-    let isPlain: Bool
+    private let frontends: (plain: PublicFrontend, secure: PublicFrontend)
 
     fileprivate init(
         _ host: String,
@@ -82,20 +78,29 @@ final class SiteRoute: Sendable {
         service = longest.map { lookup.route($0.service) }
         tally = key.map(lookup.tally)
         policy = SitePolicy.of(host, prefix, among: settings.rules)
-        stickiness = longest.flatMap { settings.stickiness[$0.service] }
         let guards: [(prefix: String, file: PasswordFile)] = settings.rules.compactMap {
             place,
             rule in
             guard case let file?? = rule.passwords, place.covers(host: host) else { return nil }
             return (place.prefix, file)
         }
-        hostPasswords = guards.map(\.file)
         let first: String =
             guards.filter { [policy] in $0.file == policy.passwords }.map(\.prefix).min() ?? ""
         realm = first.isEmpty ? "Restricted" : "Restricted " + first.filter { !#""\"#.contains($0) }
-        isPlain =
-            stickiness == nil && policy === SitePolicy.standard && settings.pages.byHost.isEmpty
-            && guards.isEmpty
+        let frontend: (Bool) -> PublicFrontend = { [policy] isSecure in
+            PublicFrontend(
+                settings,
+                isSecure: isSecure,
+                policy,
+                to: longest?.service,
+                hostPasswords: guards.map(\.file)
+            )
+        }
+        frontends = (frontend(false), frontend(true))
+    }
+
+    func frontend(isSecure: Bool) -> PublicFrontend {
+        isSecure ? frontends.secure : frontends.plain
     }
 }
 
@@ -114,6 +119,8 @@ struct SiteTable: Sendable {
         let isRedirected: Bool
         /// Whether plain HTTP is redirected; `nil` for a wildcard, whose hosts differ in that.
         let requiresTLS: Bool?
+        /// `nil` for a wildcard, too.
+        let isInMaintenance: Bool?
         /// Whether a prefix has other guards than the whole host.
         private let hasGuardedPrefix: Bool
 
@@ -131,6 +138,7 @@ struct SiteTable: Sendable {
             self.routes = routes
             self.isRedirected = isRedirected
             requiresTLS = host.hasPrefix("*") ? nil : settings.requiresTLS(host)
+            isInMaintenance = host.hasPrefix("*") ? nil : settings.isInMaintenance(host)
             hasGuardedPrefix = routes.contains { !$0.policy.hasSameGuards(as: routes[0].policy) }
         }
 

@@ -15,7 +15,7 @@ package enum Stickiness: String, CaseIterable, Sendable {
 /// The cookie that names a visitor's instance of one service.
 struct StickyCookie: Sendable {
     /// What tells shared caches to store a response, whatever `Cache-Control` says.
-    private static let ofSharedCaches: FieldNames = [
+    private static let ofSharedCaches: [String] = [
         "cdn-cache-control", "cloudflare-cdn-cache-control", "surrogate-control",
     ]
 
@@ -72,7 +72,7 @@ struct StickyCookie: Sendable {
                     && !directive.hasPrefix("s-maxage")
             }
         fields.set("Cache-Control", (["private"] + kept).joined(separator: ", "))
-        fields.removeAll(like: ofSharedCaches)
+        for name in ofSharedCaches { fields.remove(name) }
     }
 }
 

@@ -108,15 +108,11 @@ struct RequestRecord: Sendable {
     }
 }
 
-extension ResponseFrame {
+extension ResponseHead {
     /// Whether the response has no end of its own.
     var isStream: Bool {
-        status == .switchingProtocols || length == nil && fields.declaresEventStream
-    }
-}
-
-extension HeaderFields {
-    var declaresEventStream: Bool {
-        self[.contentType]?.lowercased().hasPrefix("text/event-stream") == true
+        status == .switchingProtocols
+            || length == nil
+                && self[.contentType]?.lowercased().hasPrefix("text/event-stream") == true
     }
 }

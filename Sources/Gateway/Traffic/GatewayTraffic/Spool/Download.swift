@@ -38,7 +38,7 @@ struct Download {
     init() {}
 
     /// A short response fits into the window, and leaves nothing for an application to wait for.
-    init(watching head: ResponseFrame) {
+    init(watching head: ResponseHead) {
         guard head.length ?? .max > TransportLimits.shortBytes,
             head.fields["X-Accel-Buffering"] != "no"
         else { return }

@@ -27,10 +27,10 @@ final class HeldUpload: StreamedListener {
         }
 
         /// Whether the request has a body that may fit, and that its application can wait for.
-        func collects(_ request: RequestFrame) -> Bool {
+        func collects(_ request: ClientRequest, _ fields: HeaderFields) -> Bool {
             // After a break, the client of a resumable upload asks the application where to go on.
             guard request.length != .none,
-                !Self.ofResumableUploads.contains(where: request.fields.contains)
+                !Self.ofResumableUploads.contains(where: fields.contains)
             else { return false }
             return switch request.length {
             case .none: false
@@ -119,7 +119,7 @@ final class HeldUpload: StreamedListener {
             if whenOver != nil { return keep(bytes) }
         case .end(let trailers):
             isComplete = true
-            let hasLength: Bool = RequestFilter.trailers(trailers, after: head).isEmpty
+            let hasLength: Bool = trailers.trailers(after: head).isEmpty
             handOver(length: hasLength ? received : nil)
             if let spool { return spool.close(trailers: trailers) }
         case .overdue where whenOver != nil:

@@ -13,7 +13,7 @@ import ServiceRouting
 final class ApplicationTransport: RequestTransport, UpstreamListener, DeadlineHandler {
     /// A response that has not been passed on; if it breaks off, the client gets an error instead.
     private struct Withheld {
-        let head: ResponseFrame
+        let head: ResponseHead
         /// Bytes of content to wait for, so that a short response goes on in one piece.
         let awaited: Int
         var content: [UInt8] = []
@@ -33,7 +33,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener, DeadlineHa
     private static let withholdTime: Duration = .milliseconds(100)
 
     private let loop: EventLoop
-    private let head: RequestFrame
+    private let head: ClientRequest
     /// `nil` after the last event.
     private var listener: (any TransportListener)?
     private var address: LoopAddress?
@@ -58,7 +58,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener, DeadlineHa
 
     /// Admits the request of `caller`, which may be this node, and sends it.
     init(
-        _ head: RequestFrame,
+        _ head: ClientRequest,
         from caller: String,
         to target: ServiceCall.Target,
         among applications: any Applications,
@@ -126,7 +126,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener, DeadlineHa
 
     func finish(trailers: HeaderFields) {
         guard head.length != .none else { return }
-        backlog.trailers = RequestFilter.trailers(trailers, after: head.fields)
+        backlog.trailers = trailers.trailers(after: head.fields)
         sendBacklog()
     }
 
@@ -161,7 +161,7 @@ final class ApplicationTransport: RequestTransport, UpstreamListener, DeadlineHa
         // 1xx responses are for the next hop; the client was told to go on already.
         case .interim: break
         case .unfinishedHead: response = .awaited(hasBytes: true)
-        case .head(let status, let fields, let length): receiveHead(status, fields, length)
+        case .head(let head, let body): receive(head, body)
         case .body(let content): receive(content)
         case .passed(let count): listener?.receive(.passed(count))
         case .taken:
@@ -201,35 +201,21 @@ final class ApplicationTransport: RequestTransport, UpstreamListener, DeadlineHa
         listener?.flush()
     }
 
-    private func receiveHead(_ status: HTTPStatus, _ fields: HeaderFields, _ length: BodyLength?) {
+    private func receive(_ received: ResponseHead, _ body: BodyLength?) {
         open?.responded()
-        endsWithClose = length == nil && !fields.upgradesToWebSocket
-        var proxied = ResponseFrame(status, fields: fields.forwardable)
+        let isUpgrade: Bool = received.status == .switchingProtocols
+        endsWithClose = body == nil && !received.fields.upgradesToWebSocket
+        var proxied: ResponseHead = received
+        proxied.dropHopByHop()
         addresses?.translateResponse(&proxied.fields)
+        if isUpgrade, let chosen = received[.upgrade] { proxied.fields.append(.upgrade, chosen) }
         var awaited: Int = 0
-        switch length {
-        case _ where status == .switchingProtocols:
-            if let accepted = fields[.upgrade] { proxied.fields.append(.upgrade, accepted) }
-        case .bytes(let count):
-            proxied.length = count
-            if count <= TransportLimits.shortBytes { awaited = count }
-        case BodyLength.none?: proxied.length = head.method == .head ? Self.length(in: fields) : 0
-        case .chunked, nil: break
-        }
+        if case .bytes(let count) = body, count <= TransportLimits.shortBytes { awaited = count }
         response = .withheld(Withheld(head: proxied, awaited: awaited))
-        guard proxied.isStream, length != BodyLength.none || status == .switchingProtocols else {
-            return
-        }
-        ending = StreamEnding(status, fields, to: StreamEnding.Client(of: head))
-        if status == .switchingProtocols, fields.upgradesToWebSocket {
-            closeFrame = WebSocketClose()
-        }
+        guard proxied.isStream, body != BodyLength.none || isUpgrade else { return }
+        ending = StreamEnding(received.status, received.fields, to: StreamEnding.Client(of: head))
+        if isUpgrade, received.fields.upgradesToWebSocket { closeFrame = WebSocketClose() }
         if ending != nil { open?.becomeStream() }
-    }
-
-    /// Returns the length that a GET request would get, as the response to HEAD says it.
-    private static func length(in fields: HeaderFields) -> Int? {
-        fields[.contentLength].flatMap { Int($0) }.flatMap { $0 < 0 ? nil : $0 }
     }
 
     private func receive(_ content: [UInt8]) {

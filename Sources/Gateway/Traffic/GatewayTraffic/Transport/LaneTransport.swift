@@ -30,7 +30,7 @@ final class LaneTransport: RequestTransport {
 
     /// Calls the instance of a service, or without `attempt` the member's upstream.
     init(
-        _ head: RequestFrame,
+        _ head: ClientRequest,
         to member: String,
         _ attempt: ServiceRoute.Attempt?,
         by node: any ClusterNode,

@@ -117,11 +117,11 @@ final class ProxyEgress: TransportListener {
         }
     }
 
-    private func begin(_ head: RequestFrame) {
+    private func begin(_ head: ClientRequest) {
         ticket = openRequests.add(head, from: .members)
         client = StreamEnding.Client(of: head)
         // Only a visitor's request has a host. A safe one may have gone on to another instance.
-        if head.fields.contains(.host), !head.method.isIdempotent || head.length != .none {
+        if head.contains(.host), !head.method.isIdempotent || head.length != .none {
             lingerTime = TransportLimits.lingerTime(of: head.method)
         }
         do throws(ProxyRefusal) {
@@ -177,7 +177,7 @@ final class ProxyEgress: TransportListener {
         }
     }
 
-    private func begin(_ head: ResponseFrame) {
+    private func begin(_ head: ResponseHead) {
         guard let frame = ProxyFrameWriter.response(head) else {
             counts.broken.increment()
             return refuse(.largeHead)

@@ -89,13 +89,13 @@ enum TransportEvent {
     case room
     /// The application wants no more of the request's body.
     case stopped
-    case response(ResponseFrame)
+    case response(ResponseHead)
     case content(ArraySlice<UInt8>)
     /// This much content has gone to `TransportListener.responseSocket`.
     case passed(Int)
     case end(trailers: HeaderFields)
     /// A short response with all its content, in place of `response`, `content` and `end`.
-    case whole(ResponseFrame, content: [UInt8])
+    case whole(ResponseHead, content: [UInt8])
     case failed(TransportFailure)
 }
 

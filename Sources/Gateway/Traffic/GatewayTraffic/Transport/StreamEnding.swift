@@ -19,8 +19,8 @@ enum StreamEnding: Equatable, Sendable {
         /// Cannot get the rest of its response with another request, like the client of a POST.
         case other
 
-        init(of request: RequestFrame) {
-            let wantsEvents: Bool = request.fields[.accept]?.lowercased() == "text/event-stream"
+        init(of request: ClientRequest) {
+            let wantsEvents: Bool = request[.accept]?.lowercased() == "text/event-stream"
             self = request.method != .get ? .other : wantsEvents ? .eventSource : .reader
         }
     }
@@ -38,14 +38,14 @@ enum StreamEnding: Equatable, Sendable {
 
 extension OpenRequests {
     /// Counts a request to an application.
-    func add(_ head: RequestFrame, from source: Source) -> Ticket {
+    func add(_ head: ClientRequest, from source: Source) -> Ticket {
         add(head.method == .get || head.method == .head ? .transfer : .change, from: source)
     }
 }
 
 extension OpenRequests.Ticket? {
     /// Notes a response whose content follows; a stop does not wait for one that has no end.
-    mutating func follow(_ response: ResponseFrame, to client: StreamEnding.Client) {
+    mutating func follow(_ response: ResponseHead, to client: StreamEnding.Client) {
         if response.isStream, StreamEnding(response.status, response.fields, to: client) != nil {
             self = nil
         }
