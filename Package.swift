@@ -61,7 +61,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
     "HTTP": [
         module("HTTP1", "Determinism", "TextForms"),
         module("TLS", "COpenSSL", "Reactor"),
-        module("HTTP2", "CNGHTTP2", "HTTP1", "Determinism"),
+        module("HTTP2", "CNGHTTP2", "HTTP1", "Determinism", "TextForms"),
         module(
             "HTTPServer",
             "HTTP1",

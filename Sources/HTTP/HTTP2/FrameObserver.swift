@@ -26,7 +26,7 @@ final class FrameObserver {
     private var hasReported: Bool = false
     private var hasRefusedStreams: Bool = false
     private(set) var blockStart: Instant?
-    private(set) var streams: [StreamID: Stream] = [:]
+    private(set) var streams = StreamTable<Stream>()
     private(set) var isPaused: Bool = false
     private(set) var isPingAnswered: Bool = false
     /// Whether a ping is to follow the next GOAWAY; libnghttp2 would send it first.
@@ -126,7 +126,9 @@ final class FrameObserver {
         blockStart = now
         blockStream = frame.hd.stream_id
         work += HTTP2Limits.blockWork
-        if frame.headers.cat == NGHTTP2_HCAT_REQUEST { streams[frame.hd.stream_id] = Stream() }
+        if frame.headers.cat == NGHTTP2_HCAT_REQUEST {
+            streams.add(Stream(), as: frame.hd.stream_id)
+        }
     }
 
     /// Ends the present block, whose request may have been refused in its midst.
@@ -184,7 +186,7 @@ final class FrameObserver {
         let id: StreamID = frame.hd.stream_id
         let hasBody: Bool = !frame.has(NGHTTP2_FLAG_END_STREAM)
         guard frame.headers.cat == NGHTTP2_HCAT_REQUEST else {
-            guard let trailers = block.trailers(within: limits) else {
+            guard let trailers = block.trailers else {
                 return refuse(id, in: session)
             }
             return events.append(.end(id, trailers: trailers))
@@ -235,7 +237,7 @@ final class FrameObserver {
 
     private func close(_ id: StreamID) {
         if id == blockStream { dropBlock() }
-        guard let stream = streams.removeValue(forKey: id) else { return }
+        guard let stream = streams.remove(id) else { return }
         unsentCount -= stream.content.count
         events.append(.closed(id, isCancelled: stream.isCancelled))
     }
@@ -294,7 +296,7 @@ final class FrameObserver {
             flags |= NGHTTP2_DATA_FLAG_EOF.rawValue
             guard !trailers.isEmpty else { break }
             flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM.rawValue
-            trailers.withPairs(status: nil) { nghttp2_submit_trailer(session, id, $0, $0.count) }
+            Pairs.of(trailers) { nghttp2_submit_trailer(session, id, $0.baseAddress, $0.count) }
         case .broken where count == 0: return Int(NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE.rawValue)
         case nil where count == 0:
             stream.content.isDeferred = true

@@ -123,7 +123,8 @@ package final class HTTP2Connection {
         }
     }
 
-    package func takeEvents() -> [Event] { exchange(&observer.events, with: []) }
+    /// Hands the events over in exchange for an empty array, whose storage the next ones use.
+    package func swapEvents(with events: inout [Event]) { swap(&observer.events, &events) }
 
     /// Whether the stream has not been closed, although its events may still wait.
     package func isOpen(_ id: StreamID) -> Bool { observer.streams[id] != nil }
@@ -147,27 +148,33 @@ package final class HTTP2Connection {
     // MARK: Responses
 
     package func sendContinue(on id: StreamID) {
-        HeaderFields().withPairs(status: 100) {
-            nghttp2_submit_headers(session, 0, id, nil, $0, $0.count, nil)
+        Pairs.ofContinue {
+            nghttp2_submit_headers(session, 0, id, nil, $0.baseAddress, $0.count, nil)
         }
     }
 
     /// Sends the head of a response; with `hasContent`, `write` and an end must follow.
     package func respond(
         on id: StreamID,
-        _ status: HTTPStatus,
-        _ fields: HeaderFields,
+        _ response: ServerResponse,
+        length: Int?,
         hasContent: Bool
     ) {
         var provider: nghttp2_data_provider = FrameObserver.provider
         withUnsafePointer(to: &provider) { provider in
-            fields.withPairs(status: status.code) {
-                nghttp2_submit_response(session, id, $0, $0.count, hasContent ? provider : nil)
+            Pairs.of(response, length: length) {
+                nghttp2_submit_response(
+                    session,
+                    id,
+                    $0.baseAddress,
+                    $0.count,
+                    hasContent ? provider : nil
+                )
             }
         }
     }
 
-    package func write(_ content: ArraySlice<UInt8>, on id: StreamID) {
+    package func write(_ content: [UInt8], on id: StreamID) {
         change(id) { $0.append(content) }
     }
 
@@ -223,35 +230,5 @@ package final class HTTP2Connection {
         nghttp2_session_terminate_session(session, code.rawValue)
         hasFailed = true
         unread = nil
-    }
-}
-
-extension HeaderFields {
-    /// Calls `body` with the fields as libnghttp2 takes them, which copies them in lower case.
-    func withPairs(status: UInt16?, _ body: ([nghttp2_nv]) -> Int32) {
-        func pair(_ field: Bytes) -> nghttp2_nv {
-            nghttp2_nv(
-                name: UnsafeMutablePointer(mutating: field.name.baseAddress),
-                value: UnsafeMutablePointer(mutating: field.value.baseAddress),
-                namelen: field.name.count,
-                valuelen: field.value.count,
-                flags: 0
-            )
-        }
-        let name: StaticString = ":status"
-        var code: String = status.map(String.init) ?? ""
-        code.withUTF8 { code in
-            withBytes { fields in
-                var pairs: [nghttp2_nv] = []
-                pairs.reserveCapacity(fields.count + 1)
-                if status != nil {
-                    pairs.append(
-                        pair((.init(start: name.utf8Start, count: name.utf8CodeUnitCount), code))
-                    )
-                }
-                for field in fields { pairs.append(pair(field)) }
-                _ = body(pairs)
-            }
-        }
     }
 }

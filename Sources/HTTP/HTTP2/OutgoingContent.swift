@@ -10,37 +10,41 @@ struct OutgoingContent {
         case broken
     }
 
-    private var pieces: [ArraySlice<UInt8>] = []
+    /// The piece that is being sent, of which `sent` bytes have gone, and those behind it.
+    private var first: [UInt8] = []
+    private var sent: Int = 0
+    private var later: [[UInt8]] = []
     private(set) var count: Int = 0
     var ending: Ending?
     /// Whether libnghttp2 has found nothing to send, and must be told of more.
     var isDeferred: Bool = false
 
     /// Joins small pieces, whose places would take more memory than their bytes.
-    mutating func append(_ content: ArraySlice<UInt8>) {
+    mutating func append(_ content: [UInt8]) {
         guard !content.isEmpty else { return }
         count += content.count
-        guard let last = pieces.indices.last, pieces[last].count + content.count <= 4_096 else {
-            return pieces.append(content)
+        guard !first.isEmpty else { return first = content }
+        guard let last = later.indices.last, later[last].count + content.count <= 4_096 else {
+            return later.append(content)
         }
-        pieces[last] += content
+        later[last] += content
     }
 
     /// Moves bytes into a frame, and returns their number.
     mutating func move(into frame: UnsafeMutableRawBufferPointer) -> Int {
         var moved: Int = 0
-        var first: Int = 0
-        while moved < frame.count, first < pieces.count {
-            let piece: ArraySlice<UInt8> = pieces[first].prefix(frame.count - moved)
-            piece.withUnsafeBytes {
-                UnsafeMutableRawBufferPointer(rebasing: frame[moved...]).copyMemory(from: $0)
+        while moved < frame.count, !first.isEmpty {
+            let part: Range<Int> = sent..<min(first.count, sent + frame.count - moved)
+            first.withUnsafeBytes {
+                UnsafeMutableRawBufferPointer(rebasing: frame[moved...]).copyMemory(
+                    from: .init(rebasing: $0[part])
+                )
             }
-            moved += piece.count
-            pieces[first] = pieces[first].dropFirst(piece.count)
-            if pieces[first].isEmpty { first += 1 }
+            moved += part.count
+            sent = part.upperBound
+            if sent == first.count { (first, sent) = (later.isEmpty ? [] : later.removeFirst(), 0) }
         }
         count -= moved
-        pieces.removeFirst(first)
         return moved
     }
 }

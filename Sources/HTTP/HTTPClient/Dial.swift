@@ -13,7 +13,7 @@ final class Dial: ReadinessHandler, DeadlineHandler {
         case failed(UpstreamError)
     }
 
-    let exchange: UpstreamExchange
+    let waiter: WaitingRequest
     let address: SocketAddress
     private let pool: UpstreamPool
     /// `nil` once the dial has ended.
@@ -28,11 +28,11 @@ final class Dial: ReadinessHandler, DeadlineHandler {
     /// A dial with `patience` is paced; any other has the whole time to connect.
     init(
         _ socket: consuming StreamSocket,
-        for exchange: UpstreamExchange,
+        for waiter: WaitingRequest,
         of pool: UpstreamPool,
         patience: Duration?
     ) throws(Errno) {
-        self.exchange = exchange
+        self.waiter = waiter
         self.pool = pool
         address = socket.peer
         descriptor = socket.number
@@ -50,7 +50,7 @@ final class Dial: ReadinessHandler, DeadlineHandler {
 
     func ready(_ readiness: Readiness) {
         guard socket != nil else { return }
-        if Swift.exchange(&isPaced, with: false) {
+        if exchange(&isPaced, with: false) {
             setTimer(to: pool.shared.settings.connectTime)
             pool.noteAnswer(after: pool.loop.now - start)
         }

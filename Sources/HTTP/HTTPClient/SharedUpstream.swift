@@ -19,6 +19,11 @@ final class SharedUpstream: Sendable {
         var isStopped: Bool = false
     }
 
+    /// The numbers that are free again, and how many there are in all.
+    private static let numbers = Mutex<(free: [Int], count: Int)>(([], 0))
+
+    /// The index of this upstream's pool at each loop.
+    let number: Int
     let settings: UpstreamSettings
     let resolver: UpstreamResolver?
     /// The numbers that change with every request, without the lock.
@@ -28,25 +33,32 @@ final class SharedUpstream: Sendable {
     private let state: Mutex<State>
 
     init(_ settings: UpstreamSettings, resolver: UpstreamResolver?) {
+        number = Self.numbers.withLock { numbers in
+            if let free = numbers.free.popLast() { return free }
+            numbers.count += 1
+            return numbers.count - 1
+        }
         self.settings = settings
         self.resolver = resolver
         let known: SocketAddress? = settings.destination ?? settings.address.literal
         state = Mutex(State(addresses: known.map { [$0] } ?? []))
     }
 
+    deinit { Self.numbers.withLock { $0.free.append(number) } }
+
     // MARK: Pools
 
     /// The pool of a loop, which its first request makes; `nil` once the client has stopped.
     func pool(on loop: EventLoop) -> UpstreamPool? {
         let pools: UpstreamPools = UpstreamPools.of(loop)
-        if let pool = pools.pools[ObjectIdentifier(self)] { return pool }
+        if let pool = pools[number] { return pool }
         let isRunning: Bool = state.withLock { state in
             if !state.isStopped { state.loops.append(loop.remote) }
             return !state.isStopped
         }
         guard isRunning else { return nil }
         let pool = UpstreamPool(self, among: pools, on: loop)
-        pools.pools[ObjectIdentifier(self)] = pool
+        pools[number] = pool
         return pool
     }
 
@@ -150,6 +162,13 @@ final class SharedUpstream: Sendable {
         state.withLock { change(&$0.statistics) }
     }
 
+    func count(_ error: UpstreamError) {
+        count {
+            $0.failed += 1
+            if error == .overloaded { $0.overloaded += 1 }
+        }
+    }
+
     var statistics: UpstreamStatistics {
         var statistics: UpstreamStatistics = state.withLock { $0.statistics }
         statistics.requests = requests.load(ordering: .relaxed)
@@ -161,13 +180,22 @@ final class SharedUpstream: Sendable {
 
 /// The pools of one loop.
 final class UpstreamPools: LoopGuest {
-    var pools: [ObjectIdentifier: UpstreamPool] = [:]
+    /// By `SharedUpstream.number`.
+    private var pools: [UpstreamPool?] = []
     /// The requests that `UpstreamRequest` controls from other threads, by their number.
-    var remoteRequests: [UInt64: UpstreamExchange] = [:]
-    /// The buffer for reads, except of content alone.
+    var remoteRequests: [UInt64: RemoteRequest] = [:]
+    /// The buffer for all reads.
     let buffer: UnsafeMutableRawBufferPointer = .allocate(byteCount: 128 * 1024, alignment: 16)
 
     deinit { buffer.deallocate() }
+
+    subscript(number: Int) -> UpstreamPool? {
+        get { number < pools.count ? pools[number] : nil }
+        set {
+            while pools.count <= number { pools.append(nil) }
+            pools[number] = newValue
+        }
+    }
 
     static func of(_ loop: EventLoop) -> UpstreamPools {
         if let pools = loop.guest(Self.self) { return pools }
@@ -176,5 +204,5 @@ final class UpstreamPools: LoopGuest {
         return pools
     }
 
-    func loopEnds() { for pool in pools.values { pool.stop() } }
+    func loopEnds() { for pool in pools { pool?.stop() } }
 }

@@ -15,7 +15,7 @@ struct TCPCheckReply {
     /// `hasEnded` if this node can no longer send: it has hung up, or the server has reset.
     mutating func read(
         _ socket: borrowing StreamSocket,
-        for check: UpstreamExchange,
+        for listener: any UpstreamListener,
         hasEnded: Bool
     )
         -> Bool
@@ -27,7 +27,7 @@ struct TCPCheckReply {
             socket.resetAtClose(false)
             guard bytes.isEmpty else {
                 count += bytes.count
-                check.report(.body(bytes))
+                listener.upstreamSent(bytes.span)
                 continue
             }
             guard count == 0, !hasEnded else { return true }

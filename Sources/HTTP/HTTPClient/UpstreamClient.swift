@@ -31,13 +31,13 @@ package final class UpstreamClient: Sendable {
 
     /// Sends a request from the calling loop, over that loop's connections.
     ///
-    /// No event comes from within this call, or from a call of the result.
+    /// The request must have a `Host`. The listener is not called from within this call.
     package func begin(
         _ request: ClientRequest,
         on loop: EventLoop,
         for listener: any UpstreamListener
     )
-        throws(UpstreamError) -> UpstreamExchange
+        throws(UpstreamError) -> any Transport
     {
         guard let pool = shared.pool(on: loop) else { throw .stopped }
         return pool.start(request, for: .proxy, listener)
@@ -114,11 +114,14 @@ package final class UpstreamClient: Sendable {
         listener: @escaping Listener
     ) -> UpstreamRequest {
         let id: UInt64 = Self.lastRequest.add(1, ordering: .relaxed).newValue
-        let accepted = remote.post { [shared] loop in
+        var request: ClientRequest = request
+        if !request.contains(.host) { request.added.append(.host, address.authority) }
+        let accepted = remote.post { [shared, request] loop in
             guard let pool = shared.pool(on: loop) else { return listener([.failed(.stopped)]) }
             let pools: UpstreamPools = UpstreamPools.of(loop)
-            let batcher = EventBatcher(listener) { pools.remoteRequests[id] = nil }
-            pools.remoteRequests[id] = pool.start(request, for: purpose, batcher)
+            let running = RemoteRequest(listener) { pools.remoteRequests[id] = nil }
+            pools.remoteRequests[id] = running
+            running.moved(to: pool.start(request, for: purpose, running))
         }
         if !accepted { listener([.failed(.stopped)]) }
         return UpstreamRequest(id: id, remote: remote)
@@ -138,31 +141,6 @@ package final class UpstreamClient: Sendable {
 
     /// Fails all requests and closes all connections, in the background.
     package func stop() { shared.stop() }
-}
-
-/// Passes the events of a request to a closure, those of one turn together.
-private final class EventBatcher: UpstreamListener {
-    private let listener: UpstreamClient.Listener
-    private let whenOver: () -> Void
-    private var events: [UpstreamEvent] = []
-
-    init(_ listener: @escaping UpstreamClient.Listener, whenOver: @escaping () -> Void) {
-        self.listener = listener
-        self.whenOver = whenOver
-    }
-
-    var takesDirectContent: Bool { false }
-    var directSocket: Int32? { nil }
-
-    func receive(_ event: UpstreamEvent) {
-        events.append(event)
-        switch event {
-        case .end, .failed: whenOver()
-        default: break
-        }
-    }
-
-    func flush() { listener(exchange(&events, with: [])) }
 }
 
 /// Why a request is made.
@@ -218,60 +196,6 @@ package struct UpstreamSettings: Sendable, Equatable {
 
     /// Most bytes of a request's body that are written and not taken; above that the request fails.
     package static let writeWindow = 512 * 1024
-}
-
-/// The events of a request to an upstream; the last one is `end` or `failed`.
-package enum UpstreamEvent: Equatable, Sendable {
-    /// Bytes of a response have arrived, but no final head will: `failed` follows.
-    case unfinishedHead
-    /// An interim response, such as 100 or 103.
-    case interim(HTTPStatus, HeaderFields)
-    /// The head of the final response; `body` is `nil` if the body ends with the connection.
-    ///
-    /// After 101, which only a request with `Upgrade` gets, the bodies of both sides are the bytes
-    /// of another protocol.
-    case head(ResponseHead, body: BodyLength?)
-    /// The next piece of the body; call `UpstreamRequest.consume(_:)` when it is processed.
-    case body([UInt8])
-    /// This many bytes of the body have gone to `UpstreamListener.directSocket`.
-    case passed(Int)
-    /// The socket has taken this many more bytes of the request's body, or the upstream does not
-    /// want them.
-    case taken(Int)
-    /// The response is complete; the rest of the request's body is dropped.
-    case end(trailers: HeaderFields)
-    case failed(UpstreamError)
-}
-
-/// Controls a request to an upstream, from any thread.
-///
-/// Calls after the end of the request are ignored.
-package struct UpstreamRequest: Sendable {
-    let id: UInt64
-    let remote: LoopRemote
-
-    /// Sends more of the request's body, within `UpstreamSettings.writeWindow`.
-    package func write(_ content: [UInt8]) {
-        guard !content.isEmpty else { return }
-        perform { $0.write(content) }
-    }
-
-    /// Ends the request's body.
-    package func finish(trailers: HeaderFields = HeaderFields()) {
-        perform { $0.finish(trailers) }
-    }
-
-    /// Makes room for `count` more bytes of the response's body.
-    package func consume(_ count: Int) { perform { $0.consume(count) } }
-
-    /// Cancels the request and closes its connection; events that are on their way still arrive.
-    package func cancel() {
-        remote.post { UpstreamPools.of($0).remoteRequests.removeValue(forKey: id)?.cancel() }
-    }
-
-    private func perform(_ action: @escaping @Sendable (UpstreamExchange) -> Void) {
-        remote.post { UpstreamPools.of($0).remoteRequests[id].map(action) }
-    }
 }
 
 /// The numbers of an `UpstreamClient`.

@@ -3,18 +3,36 @@
 import Determinism
 import HTTP1
 import Reactor
+import Synchronization
 import TLS
 
 /// One connection to the upstream: its socket, its HTTP state, and its current request.
 ///
 /// The upstream is the application beside this node. `UpstreamPool` makes and keeps the
 /// connections.
-final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
+final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, TurnHandler {
+    /// All that belongs to one request, so that one assignment forgets it.
+    private struct Current {
+        /// `nil` between requests.
+        var listener: (any UpstreamListener)?
+        /// `nil` unless it may be sent again, or is a step of a login.
+        var request: ClientRequest?
+        var mayRetry: Bool = false
+        /// Whether the head of the final response has come.
+        var hasHead: Bool = false
+        var owesFlush: Bool = false
+        /// Bytes of the request's body that were written and not taken.
+        var untaken: Int = 0
+        /// Bytes of the response's body that were delivered and not consumed.
+        var unconsumed: Int = 0
+    }
+
     private let socket: StreamSocket
+    private let purpose: RequestPurpose
     /// The pool, which keeps the connection until it is closed.
     private let upstream: UpstreamPool
     private var machine: ClientConnection
-    private(set) var exchange: UpstreamExchange?
+    private var current = Current()
     private let tls: TLSStream?
     /// Whether the connection has received a complete response.
     private var hasServed = false
@@ -28,7 +46,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     private var answer = TCPCheckReply()
     private var window: NarrowWindow?
 
-    /// From this size on, content is read into the array that the listener gets.
+    /// From this size on, content is read in the pieces that the listener passes on.
     private static let leastPiece = 16 * 1024
     /// Most bytes written in one turn, so that other connections get theirs.
     private static let bytesPerTurn = 1024 * 1024
@@ -41,6 +59,7 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     ) {
         self.socket = socket
         self.tls = tls
+        self.purpose = purpose
         self.upstream = upstream
         if purpose == .proxy { window = NarrowWindow(of: self.socket) }
         machine = ClientConnection(limits: upstream.shared.settings.limits, at: upstream.loop.now)
@@ -50,84 +69,119 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
 
     // MARK: The request
 
-    /// Sends `exchange`; the connection must be idle.
-    func begin(_ exchange: UpstreamExchange) {
-        self.exchange = exchange
-        exchange.connection = self
-        switch exchange.purpose {
-        case .connectionCheck, .hiddenTCPCheck: return completeCheck(exchange)
-        case .tcpCheck: return beginTCPCheck(exchange)
-        case .proxy, .check: break
-        }
-        exchange.isSent = true
-        machine.send(exchange.request, at: now)
-        let held = exchange.takeHeld()
-        for content in held.content { machine.write(content, at: now) }
-        if let trailers = held.end { machine.endRequest(trailers: trailers, at: now) }
+    /// Sends `request`; the connection must be idle.
+    func begin(_ request: ClientRequest, _ listener: any UpstreamListener, isRetried: Bool) {
+        current.listener = listener
         scheduleEndOfTurn()
+        guard purpose == .proxy || purpose == .check else { return }
+        // Sending such a request again has no effect beyond that of sending it once.
+        current.mayRetry =
+            upstream.shared.settings.retries && !isRetried && request.method.isIdempotent
+            && request.hasNoContent
+        if current.mayRetry || login != .absent || request.logsInConnection {
+            current.request = request
+        }
+        machine.send(request, at: now)
     }
 
-    /// Waits without a deadline; the request's owner cancels it.
-    private func beginTCPCheck(_ exchange: UpstreamExchange) {
-        exchange.isSent = true
-        // A server that hangs would find the connection later, and count a broken handshake.
-        socket.resetAtClose()
-        try? watch([.read, .onChange])
-        exchange.report(.taken(0))
-        exchange.flush()
-    }
-
-    private func completeCheck(_ exchange: UpstreamExchange) {
-        close()
-        upstream.complete(exchange, HeaderFields())
-    }
+    var held: Int { current.untaken }
+    var hasDelivered: Bool { machine.unsentCount == 0 }
+    var requestSocket: Int32? { tls == nil && machine.directRoom > 0 ? socket.number : nil }
 
     func write(_ content: [UInt8]) {
         // The few bytes of a TCP check always fit, and a failure shows in the next read.
-        if exchange?.purpose == .tcpCheck {
+        if purpose == .tcpCheck {
             _ = content.withUnsafeBytes { try? socket.write($0) }
             return
         }
+        current.untaken += content.count
         machine.write(content, at: now)
         scheduleEndOfTurn()
     }
 
-    func endRequest(_ trailers: HeaderFields) {
-        if exchange?.purpose == .tcpCheck { return shutDown() }
+    func passed(_ count: Int) {
+        machine.passedOn(count, at: now)
+        scheduleEndOfTurn()
+    }
+
+    func finish(trailers: HeaderFields) {
+        if purpose == .tcpCheck { return shutDown() }
         machine.endRequest(trailers: trailers, at: now)
         scheduleEndOfTurn()
     }
 
+    func consume(_ count: Int) {
+        current.unconsumed -= min(max(0, count), current.unconsumed)
+        scheduleEndOfTurn()
+    }
+
+    func cancel() {
+        close()
+        current = Current()
+    }
+
     /// Calls `endTurn` once, at the end of the turn.
-    func scheduleEndOfTurn() {
-        guard !isEndOfTurnScheduled else { return }
-        isEndOfTurnScheduled = true
+    private func scheduleEndOfTurn() {
+        guard !exchange(&isEndOfTurnScheduled, with: true) else { return }
         upstream.loop.atEndOfTurn(for: self)
     }
 
     func turnEnds() {
         isEndOfTurnScheduled = false
-        endTurn()
+        switch purpose {
+        case .proxy, .check: endTurn()
+        case .connectionCheck, .hiddenTCPCheck: if !isClosed { complete(HeaderFields()) }
+        case .tcpCheck: beginTCPCheck()
+        }
     }
 
-    var isFlushed: Bool { machine.unsentCount == 0 }
-    var directSocket: Int32? { tls == nil && machine.directRoom > 0 ? socket.number : nil }
+    /// Waits without a deadline; the request's owner cancels it.
+    private func beginTCPCheck() {
+        guard !isClosed, watched == nil, let listener = current.listener else { return }
+        // A server that hangs would find the connection later, and count a broken handshake.
+        socket.resetAtClose()
+        try? watch([.read, .onChange])
+        listener.upstreamTook(0)
+        listener.flush()
+    }
 
-    func passedOn(_ count: Int) {
-        machine.passedOn(count, at: now)
-        scheduleEndOfTurn()
+    /// The listener, which is then owed a `flush`.
+    private func listenerWithNews() -> (any UpstreamListener)? {
+        current.owesFlush = true
+        return current.listener
+    }
+
+    private func complete(_ trailers: HeaderFields) {
+        let listener: (any UpstreamListener)? = current.listener
+        hasServed = true
+        if machine.isIdle, purpose == .proxy, login != .over {
+            current = Current()
+            upstream.release(self)
+        } else {
+            cancel()
+        }
+        upstream.shared.completed.add(1, ordering: .relaxed)
+        listener?.upstreamEnded(trailers: trailers)
+    }
+
+    /// Ends the request, if there is one; its listener hears of it at the end of the turn.
+    func fail(_ error: UpstreamError, isInHead: Bool = false) {
+        guard !isClosed, current.listener != nil else { return }
+        close()
+        upstream.shared.count(error)
+        upstream.loop.atEndOfTurn { [self] in
+            exchange(&current, with: Current()).listener?.upstreamFailed(error, isInHead: isInHead)
+        }
     }
 
     func close() {
-        guard !isClosed else { return }
-        isClosed = true
-        let wasBusy: Bool = exchange.take() != nil
+        guard !exchange(&isClosed, with: true) else { return }
         if let timer { upstream.loop.cancel(timer.id) }
         timer = nil
         tls?.end()
         if watched != nil { upstream.loop.deregister(socket.number) }
         watched = nil
-        upstream.closed(self, wasBusy: wasBusy)
+        upstream.closed(self, wasBusy: current.listener != nil)
     }
 
     // MARK: The socket
@@ -135,13 +189,13 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     func ready(_ readiness: Readiness) {
         guard !isClosed else { return }
         let hasHungUp = readiness.contains(.hangUp)
-        if let exchange, exchange.purpose == .tcpCheck {
+        if purpose == .tcpCheck, let listener = current.listener {
             let isOver: Bool = answer.read(
                 socket,
-                for: exchange,
+                for: listener,
                 hasEnded: hasHungUp || hasShutDown
             )
-            return isOver ? completeCheck(exchange) : exchange.flush()
+            return isOver ? complete(HeaderFields()) : listener.flush()
         }
         if watched?.contains(.read) == true, readiness.contains(.read) || hasHungUp {
             read()
@@ -154,30 +208,60 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     }
 
     private func read() {
-        do {
-            if machine.contentAhead >= Self.leastPiece, tls == nil {
-                if try passContent() { return }
-                // A whole window in one turn goes on with one write.
-                while try readContent(), !isHeldBack, machine.contentAhead >= Self.leastPiece {}
-            } else {
-                let buffer: UnsafeMutableRawBufferPointer = upstream.buffer
-                switch try tls?.read(into: buffer) ?? socket.read(into: buffer) {
-                case .wouldBlock: break
-                case .bytes(0): machine.receiveEnd()
-                case .bytes(let count):
-                    machine.receive(.init(rebasing: buffer[..<count]), at: now)
-                    if tls?.hasEnded == true { machine.receiveEnd() }
-                }
+        let buffer: UnsafeMutableRawBufferPointer = upstream.buffer
+        do throws(Errno) {
+            guard machine.contentAhead >= Self.leastPiece, tls == nil else {
+                _ = try read(into: buffer)
+                return
             }
+            if try passContent() { return }
+            let piece: Int = min(buffer.count, upstream.shared.settings.largestPiece)
+            // A whole window in one turn goes on with one write.
+            while try read(into: .init(rebasing: buffer[..<min(piece, machine.contentAhead)])),
+                !isClosed,
+                !isHeldBack, machine.contentAhead >= Self.leastPiece
+            {}
         } catch {
             machine.receiveBreak()
         }
     }
 
+    /// Returns whether more may be there.
+    private func read(into buffer: UnsafeMutableRawBufferPointer) throws(Errno) -> Bool {
+        let result: TransferResult =
+            if let tls { try tls.read(into: buffer) } else { try socket.read(into: buffer) }
+        guard case .bytes(let count) = result else { return false }
+        if count > 0 { receive(UnsafeRawBufferPointer(rebasing: buffer[..<count])) }
+        if count == 0 || tls?.hasEnded == true { machine.receiveEnd() }
+        return count == buffer.count
+    }
+
+    /// Lends the listener a head and its content where they lie; only the rest is buffered.
+    private func receive(_ buffer: UnsafeRawBufferPointer) {
+        let bytes: UnsafeBufferPointer<UInt8> = buffer.assumingMemoryBound(to: UInt8.self)
+        var start: Int = 0
+        if let (event, count) = machine.readHead(startOf: bytes.span, at: now) {
+            start = count
+            handle(event)
+        }
+        if !isClosed, case let count = min(machine.contentAhead, bytes.count - start), count > 0 {
+            machine.passed(count, at: now)
+            deliver(bytes.span.extracting(start..<start + count))
+            start += count
+        }
+        machine.receive(UnsafeRawBufferPointer(rebasing: buffer[start...]), at: now)
+    }
+
+    private func deliver(_ content: borrowing Span<UInt8>) {
+        window?.received(content.count, on: socket)
+        current.unconsumed += content.count
+        listenerWithNews()?.upstreamSent(content)
+    }
+
     /// Moves content straight to the listener's socket; returns whether there was some.
     private func passContent() throws(Errno) -> Bool {
         let ahead: Int = machine.contentAhead
-        guard ahead >= Splicer.leastBytes, let exchange, let sink = exchange.listener?.directSocket,
+        guard ahead >= Splicer.leastBytes, let sink = current.listener?.responseSocket,
             let move = try Splicer.of(upstream.loop)?.move(
                 from: socket.number,
                 to: sink,
@@ -185,27 +269,10 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
             )
         else { return false }
         machine.passed(move.count, at: now)
-        window?.received(move.count, on: socket)
-        exchange.report(.passed(move.passed))
-        if !move.rest.isEmpty { exchange.report(.body(move.rest)) }
+        window?.received(move.passed, on: socket)
+        listenerWithNews()?.upstreamPassed(move.passed)
+        if !move.rest.isEmpty { deliver(move.rest.span) }
         return true
-    }
-
-    /// Reads content into the array that the listener gets; returns whether more may be there.
-    private func readContent() throws(Errno) -> Bool {
-        let most: Int = min(machine.contentAhead, upstream.shared.settings.largestPiece)
-        let content: [UInt8]? = try Array(upTo: most) { (room) throws(Errno) in
-            try socket.read(into: room)
-        }
-        guard let content else { return false }
-        guard !content.isEmpty else {
-            machine.receiveEnd()
-            return false
-        }
-        machine.passed(content.count, at: now)
-        window?.received(content.count, on: socket)
-        exchange?.report(.body(content))
-        return content.count == most && exchange != nil
     }
 
     private func flush() {
@@ -220,7 +287,9 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
             }
         }
         let sent = machine.takeSentContent()
-        if sent > 0 { exchange?.report(.taken(sent)) }
+        guard sent > 0 else { return }
+        current.untaken -= sent
+        listenerWithNews()?.upstreamTook(sent)
     }
 
     // MARK: The turn
@@ -230,7 +299,9 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         guard !isClosed else { return }
         flush()
         drain()
-        exchange?.flush()
+        if !isClosed, exchange(&current.owesFlush, with: false), let listener = current.listener {
+            listener.flush()
+        }
         guard !isClosed else { return }
         switch machine.demand.ending {
         case .none: break
@@ -249,7 +320,12 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
         try? socket.shutdownWriting()
     }
 
-    private var isHeldBack: Bool { exchange?.isHeldBack ?? false }
+    /// Whether the connection must read no further, because the listener is behind.
+    private var isHeldBack: Bool {
+        current.unconsumed > 0
+            && (current.unconsumed >= upstream.shared.settings.window
+                || current.listener?.takesDirectContent == true)
+    }
 
     private func drain() {
         while !isClosed {
@@ -260,40 +336,32 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
     }
 
     private func handle(_ event: ClientEvent) {
-        guard let exchange else { return }
         switch event {
-        case .interim(let head): exchange.report(.interim(head.status, head.fields))
+        case .interim(let head): listenerWithNews()?.upstreamSent(interim: head)
         case .head(let head, let body):
-            login.note(head, to: exchange.request)
-            exchange.report(.head(head, body: body))
-        case .body(let content):
-            window?.received(content.count, on: socket)
-            exchange.report(.body(content))
-        case .end(let trailers):
-            hasServed = true
-            self.exchange = nil
-            if machine.isIdle, exchange.purpose == .proxy, login != .over {
-                upstream.release(self)
-            } else {
-                close()
-            }
-            upstream.complete(exchange, trailers)
-        case .failed(let failure):
-            if failure == .closed, machine.hasReceived, !exchange.hasHead {
-                exchange.report(.unfinishedHead)
-            }
-            // What is no status line may be the surplus of the previous response.
-            let isStray: Bool = failure == .malformed(.statusLine)
-            let isStale = hasServed && (isStray || failure == .closed && !machine.hasReceived)
-            close()
-            // A retry must not meet another connection that the upstream has given up.
-            if isStale { upstream.closeIdle() }
-            if isStale, exchange.mayRetry {
-                upstream.retry(exchange)
-            } else {
-                upstream.fail(exchange, UpstreamError(failure))
-            }
+            if let request = current.request { login.note(head, to: request) }
+            current.hasHead = true
+            listenerWithNews()?.upstreamSent(head, body: body)
+        case .body(let content): deliver(content.span)
+        case .end(let trailers): complete(trailers)
+        case .failed(let failure): fail(after: failure)
         }
+    }
+
+    private func fail(after failure: ClientFailure) {
+        // What is no status line may be the surplus of the previous response.
+        let isStray: Bool = failure == .malformed(.statusLine)
+        let isStale: Bool = hasServed && (isStray || failure == .closed && !machine.hasReceived)
+        // A retry must not meet another connection that the upstream has given up.
+        if isStale { upstream.closeIdle() }
+        guard isStale, current.mayRetry, let request = current.request,
+            let listener = current.listener
+        else {
+            let isInHead: Bool = failure == .closed && machine.hasReceived && !current.hasHead
+            return fail(UpstreamError(failure), isInHead: isInHead)
+        }
+        cancel()
+        upstream.retry(request, listener)
     }
 
     private func watch() {
@@ -305,10 +373,9 @@ final class UpstreamConnection: ReadinessHandler, DeadlineHandler, TurnHandler {
             try watch(wanted)
         } catch {
             // epoll has no room for the socket, so that its events would be missed.
-            let exchange = exchange
-            close()
             // Not `unreachable`, which promises that the upstream has not seen the request.
-            if let exchange { upstream.fail(exchange, .closed) }
+            fail(.closed)
+            close()
         }
     }
 

@@ -22,7 +22,7 @@ final class UpstreamPool {
     private var idle: [UpstreamConnection] = []
     /// Idle connections that wait for the next step of a login, by its owner.
     private var logins: [String: UpstreamConnection] = [:]
-    private var waiting: Deque<UpstreamExchange> = [] {
+    private var waiting: Deque<WaitingRequest> = [] {
         didSet {
             let growth: Int = waiting.count - exchange(&countedWaiting, with: waiting.count)
             shared.count { $0.waiting += growth }
@@ -46,80 +46,58 @@ final class UpstreamPool {
 
     // MARK: Requests
 
+    /// `request` must have a `Host`.
     func start(
         _ request: ClientRequest,
         for purpose: RequestPurpose,
         _ listener: any UpstreamListener
-    )
-        -> UpstreamExchange
-    {
-        var request = request
-        if !request.contains(.host) {
-            request.added.append(.host, shared.settings.address.authority)
-        }
-        let isValid: Bool = request.isValid
-        let exchange = UpstreamExchange(request, for: purpose, upstream: self, listener: listener)
+    ) -> any Transport {
         shared.requests.add(1, ordering: .relaxed)
-        if isValid { place(exchange) } else { fail(exchange, .invalidRequest) }
-        return exchange
-    }
-
-    /// Ends `exchange` with a complete response; its connection is closed or free by now.
-    func complete(_ exchange: UpstreamExchange, _ trailers: HeaderFields) {
-        exchange.end()
-        shared.completed.add(1, ordering: .relaxed)
-        exchange.report(last: .end(trailers: trailers))
+        let isValid: Bool = request.isValid
+        if isValid, purpose == .proxy, let connection = takeLogin(for: request) ?? takeIdle() {
+            connection.begin(request, listener, isRetried: false)
+            return connection
+        }
+        let waiter = WaitingRequest(request, for: purpose, listener, at: self)
+        if !isValid {
+            fail(waiter, .invalidRequest)
+        } else if purpose == .proxy && !waiting.isEmpty || !connect(waiter) {
+            wait(waiter)
+        }
+        waiter.isKnown = true
+        return waiter.connection ?? waiter
     }
 
     /// The listener hears of it at the end of the turn, because it may be the caller.
-    func fail(_ exchange: UpstreamExchange, _ error: UpstreamError) {
-        guard !exchange.isOver else { return }
+    private func fail(_ waiter: WaitingRequest, _ error: UpstreamError) {
+        guard !waiter.isOver else { return }
+        remove(waiter)
+        shared.count(error)
         // The upstream may have carried out the first attempt, whatever keeps the second from it.
-        let reported: UpstreamError = exchange.isRetried && !exchange.isSent ? .closed : error
-        remove(exchange)
-        shared.count {
-            $0.failed += 1
-            if error == .overloaded { $0.overloaded += 1 }
-        }
-        loop.atEndOfTurn { exchange.report(last: .failed(reported)) }
+        loop.atEndOfTurn { waiter.report(waiter.isRetried ? .closed : error) }
     }
 
-    /// Forgets `exchange`, and closes the connection that carries it.
-    func remove(_ exchange: UpstreamExchange) {
-        guard !exchange.isOver else { return }
-        let (dial, connection): (Dial?, UpstreamConnection?) = (exchange.dial, exchange.connection)
-        exchange.end()
-        if let connection { return connection.close() }
-        if let dial {
+    /// Forgets `waiter`, and ends its dial.
+    func remove(_ waiter: WaitingRequest) {
+        guard !exchange(&waiter.isOver, with: true) else { return }
+        if let dial = waiter.dial {
             dial.close()
             forget(dial)
             return shared.release()
         }
-        if let index = waiting.firstIndex(where: { $0 === exchange }) { waiting.remove(at: index) }
+        if let index = waiting.firstIndex(where: { $0 === waiter }) { waiting.remove(at: index) }
     }
 
-    /// Sends `exchange` again over a new connection, because the upstream may have closed the idle
-    /// ones too.
-    func retry(_ exchange: UpstreamExchange) {
-        exchange.isRetried = true
-        exchange.isSent = false
-        exchange.connection = nil
-        exchange.dialsSince = loop.now
+    /// Sends a request again over a new connection: the upstream may have closed the idle ones too.
+    func retry(_ request: ClientRequest, _ listener: any UpstreamListener) {
+        let waiter = WaitingRequest(request, for: .proxy, listener, at: self, isRetried: true)
+        waiter.isKnown = true
+        listener.moved(to: waiter)
         shared.count { $0.retried += 1 }
-        if !connect(exchange) { waitAhead(exchange) }
+        if !connect(waiter) { waitAhead(waiter) }
     }
 
     // MARK: Connections
-
-    private func place(_ exchange: UpstreamExchange) {
-        if let connection = takeLogin(for: exchange.request) {
-            connection.begin(exchange)
-        } else if exchange.purpose == .proxy, let connection = takeIdle() {
-            connection.begin(exchange)
-        } else if exchange.purpose == .proxy && !waiting.isEmpty || !connect(exchange) {
-            wait(exchange)
-        }
-    }
 
     private func takeIdle() -> UpstreamConnection? {
         guard let connection = idle.popLast() else { return nil }
@@ -135,24 +113,24 @@ final class UpstreamPool {
     }
 
     /// Connects to the next address, or fails the request; returns `false` if it has to wait.
-    private func connect(_ exchange: UpstreamExchange, after last: UpstreamError? = nil) -> Bool {
+    private func connect(_ waiter: WaitingRequest, after last: UpstreamError? = nil) -> Bool {
         let addresses = shared.addresses
-        let isCheck = exchange.purpose != .proxy
+        let isCheck = waiter.purpose != .proxy
         guard !addresses.isEmpty else {
             lookUp()
             return false
         }
         var last: UpstreamError? = last
-        for address in addresses where !exchange.tried.contains(address) {
-            if !isCheck, pace.unanswered > 0, timeLeft(for: exchange) <= .zero {
-                last = giveUp(address, for: exchange, .connectTimeout)
+        for address in addresses where !waiter.tried.contains(address) {
+            if !isCheck, pace.unanswered > 0, timeLeft(for: waiter) <= .zero {
+                last = giveUp(address, for: waiter, .connectTimeout)
                 continue
             }
             guard isCheck || !isBacklogFull && !pace.isFull,
                 shared.reserve(for: loop.remote, isCheck: isCheck)
             else { return false }
             do throws(Errno) {
-                try open(address, for: exchange)
+                try open(address, for: waiter)
                 return true
             } catch {
                 shared.release()
@@ -160,61 +138,61 @@ final class UpstreamPool {
                     pauseForBacklog()
                     return false
                 }
-                last = giveUp(address, for: exchange, .unreachable(error.description))
+                last = giveUp(address, for: waiter, .unreachable(error.description))
             }
         }
         // The name may have new addresses.
         lookUp()
-        fail(exchange, last ?? .unreachable("it has no address"))
+        fail(waiter, last ?? .unreachable("it has no address"))
         return true
     }
 
-    private func open(_ address: SocketAddress, for exchange: UpstreamExchange) throws(Errno) {
+    private func open(_ address: SocketAddress, for waiter: WaitingRequest) throws(Errno) {
         shared.count { $0.connects += 1 }
         let socket = try StreamSocket.connecting(
             to: address,
-            isHidden: exchange.purpose == .hiddenTCPCheck,
-            isNarrow: exchange.purpose == .proxy
+            isHidden: waiter.purpose == .hiddenTCPCheck,
+            isNarrow: waiter.purpose == .proxy
         )
         var patience: Duration?
-        if exchange.purpose == .proxy, socket.isConnected {
+        if waiter.purpose == .proxy, socket.isConnected {
             pace.noteAnswer(after: .zero, at: loop.now)
-            if !shared.settings.address.isSecure { return begin(exchange, on: socket, nil) }
-        } else if exchange.purpose == .proxy {
-            let silence: Duration = pace.silence(since: exchange.dialsSince, at: loop.now)
-            patience = min(pace.patience(after: silence) ?? .seconds(60), timeLeft(for: exchange))
+            if !shared.settings.address.isSecure { return begin(waiter, on: socket, nil) }
+        } else if waiter.purpose == .proxy {
+            let silence: Duration = pace.silence(since: waiter.dialsSince, at: loop.now)
+            patience = min(pace.patience(after: silence) ?? .seconds(60), timeLeft(for: waiter))
         }
-        let dial = try Dial(socket, for: exchange, of: self, patience: patience)
+        let dial = try Dial(socket, for: waiter, of: self, patience: patience)
         if dial.isPaced { pace.begin(at: loop.now) }
         dials[ObjectIdentifier(dial)] = dial
-        exchange.dial = dial
+        waiter.dial = dial
     }
 
     private func begin(
-        _ exchange: UpstreamExchange,
+        _ waiter: WaitingRequest,
         on socket: consuming StreamSocket,
         _ tls: TLSStream?
     ) {
         shared.prefer(socket.peer)
-        let connection = UpstreamConnection(socket, tls, for: exchange.purpose, upstream: self)
+        let connection = UpstreamConnection(socket, tls, for: waiter.purpose, upstream: self)
         connections[ObjectIdentifier(connection)] = connection
         crowd.grow(to: connections.count)
-        connection.begin(exchange)
+        waiter.move(to: connection)
     }
 
     /// An address is given up when it has answered no dial for `connectTime`.
-    private func timeLeft(for exchange: UpstreamExchange) -> Duration {
-        shared.settings.connectTime - pace.silence(since: exchange.dialsSince, at: loop.now)
+    private func timeLeft(for waiter: WaitingRequest) -> Duration {
+        shared.settings.connectTime - pace.silence(since: waiter.dialsSince, at: loop.now)
     }
 
     private func giveUp(
         _ address: SocketAddress,
-        for exchange: UpstreamExchange,
+        for waiter: WaitingRequest,
         _ error: UpstreamError
     ) -> UpstreamError {
         shared.count { $0.connectFailures += 1 }
-        exchange.tried.append(address)
-        exchange.dialsSince = loop.now
+        waiter.tried.append(address)
+        waiter.dialsSince = loop.now
         return error
     }
 
@@ -243,23 +221,23 @@ final class UpstreamPool {
 
     private func forget(_ dial: Dial) {
         dials[ObjectIdentifier(dial)] = nil
-        dial.exchange.dial = nil
+        dial.waiter.dial = nil
         if dial.isPaced { endPacedDial() }
     }
 
     func end(_ dial: Dial, with outcome: consuming Dial.Outcome) {
-        let exchange: UpstreamExchange = dial.exchange
+        let waiter: WaitingRequest = dial.waiter
         forget(dial)
         var failure: UpstreamError?
         switch consume outcome {
-        case .connected(let socket, let tls): return begin(exchange, on: socket, tls)
-        case .unanswered: failure = timeLeft(for: exchange) > .zero ? nil : .connectTimeout
+        case .connected(let socket, let tls): return begin(waiter, on: socket, tls)
+        case .unanswered: failure = timeLeft(for: waiter) > .zero ? nil : .connectTimeout
         case .failed(let error): failure = error
         }
         shared.release()
-        if failure == nil, let connection = takeIdle() { return connection.begin(exchange) }
-        let last: UpstreamError? = failure.map { giveUp(dial.address, for: exchange, $0) }
-        if !connect(exchange, after: last) { waitAhead(exchange) }
+        if failure == nil, let connection = takeIdle() { return waiter.move(to: connection) }
+        let last: UpstreamError? = failure.map { giveUp(dial.address, for: waiter, $0) }
+        if !connect(waiter, after: last) { waitAhead(waiter) }
     }
 
     /// Uses `connection` for the next request, or keeps it.
@@ -272,7 +250,7 @@ final class UpstreamPool {
             idle.append(connection)
             shared.idle.add(1, ordering: .relaxed)
         } else {
-            connection.begin(waiting.removeFirst())
+            waiting.removeFirst().move(to: connection)
         }
     }
 
@@ -294,22 +272,22 @@ final class UpstreamPool {
 
     // MARK: Requests that wait for a connection
 
-    private func wait(_ exchange: UpstreamExchange) {
-        guard waiting.count < shared.settings.waiting else { return fail(exchange, .overloaded) }
-        waiting.append(exchange)
+    private func wait(_ waiter: WaitingRequest) {
+        guard waiting.count < shared.settings.waiting else { return fail(waiter, .overloaded) }
+        waiting.append(waiter)
         setWaitingTimer()
     }
 
     /// Lets a request that has had its turn wait before all others.
-    private func waitAhead(_ exchange: UpstreamExchange) {
-        waiting.prepend(exchange)
+    private func waitAhead(_ waiter: WaitingRequest) {
+        waiting.prepend(waiter)
         setWaitingTimer()
     }
 
     /// Connects for the oldest waiting requests, as far as the limit allows.
     func serve() {
         while !waiting.isEmpty {
-            let next: UpstreamExchange = waiting.removeFirst()
+            let next: WaitingRequest = waiting.removeFirst()
             guard connect(next) else { return waitAhead(next) }
         }
         shared.stopWaiting(loop.remote)
@@ -330,11 +308,11 @@ final class UpstreamPool {
     }
 
     /// Behind a short queue of the upstream, a request may wait as long as within a long one.
-    private func deadline(of exchange: UpstreamExchange) -> Instant {
+    private func deadline(of waiter: WaitingRequest) -> Instant {
         let time: Duration = shared.settings.waitingTime
-        guard pace.unanswered > 0 else { return exchange.start + time }
-        return exchange.start
-            + max(time, exchange.request.timeout ?? shared.settings.limits.headTime)
+        guard pace.unanswered > 0 else { return waiter.start + time }
+        return waiter.start
+            + max(time, waiter.request.timeout ?? shared.settings.limits.headTime)
     }
 
     // MARK: The name
@@ -355,7 +333,7 @@ final class UpstreamPool {
         case .success(let found): shared.found(found)
         // The old addresses may still be right.
         case .failure(let failure) where shared.addresses.isEmpty:
-            for exchange in waiting { fail(exchange, .unreachable(failure.description)) }
+            for waiter in waiting { fail(waiter, .unreachable(failure.description)) }
         case .failure: break
         }
         serve()
@@ -365,13 +343,10 @@ final class UpstreamPool {
 
     func stop() {
         guard !exchange(&isStopped, with: true) else { return }
-        for exchange in waiting + dials.values.map(\.exchange)
-            + connections.values.compactMap(\.exchange)
-        {
-            fail(exchange, .stopped)
-        }
+        for waiter in waiting + dials.values.map(\.waiter) { fail(waiter, .stopped) }
+        for connection in connections.values { connection.fail(.stopped) }
         closeIdle()
         shared.stopWaiting(loop.remote)
-        pools.pools[ObjectIdentifier(shared)] = nil
+        pools[shared.number] = nil
     }
 }

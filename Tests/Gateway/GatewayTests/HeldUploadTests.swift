@@ -14,29 +14,11 @@ import Testing
 @Suite(.scoped) struct HeldUploadTests {
     /// An upload on a loop, between a client that does nothing and a request that notes its events.
     private final class Upload: Sendable {
-        private final class Ends: StreamedClient, StreamedListener {
+        private final class Visitor: ClientWrapper {
             let loop: EventLoop
-            let upload: Upload
-            /// The upload ends when its request lets go of this.
-            var client: (any StreamedClient)?
+            var client: (any Client)?
 
-            init(_ loop: EventLoop, _ upload: Upload) { (self.loop, self.upload) = (loop, upload) }
-
-            var departure: ClientEnd? { .closed }
-            var takesDirectContent: Bool { false }
-            var directSocket: Int32? { nil }
-            func perform(_ action: StreamedExchange.Action) {}
-            func flush() {}
-            func passed(_ count: Int) {}
-            func begin(with client: any StreamedClient) {
-                self.client = client
-                client.perform(.want(1 << 20))
-            }
-
-            func receive(_ event: StreamedEvent) {
-                upload.heard.withLock { $0.append(event) }
-                if case .end = event { client = nil }
-            }
+            init(_ loop: EventLoop) { self.loop = loop }
         }
 
         private let heard = Mutex<[StreamedEvent]>([])
@@ -47,19 +29,30 @@ import Testing
         init(within budget: HeldUpload.Budget) throws {
             remote = try LoopThread.start(name: "upload") { _ in }
             remote.post { [self] loop in
-                let ends = Ends(loop, self)
+                let ends = EventListener(whenBegun: { $0.want(1 << 20) }) { event in
+                    self.heard.withLock { $0.append(event) }
+                }
                 let upload = HeldUpload(after: [:], within: budget, among: open) { outcome in
                     if case .collected = outcome { ends } else { nil }
                 }
                 loop.resident = upload
-                upload.begin(with: ends)
+                upload.begin(with: Visitor(loop))
             }
         }
 
         func receive(_ events: StreamedEvent...) async {
             await withCheckedContinuation { continuation in
                 remote.post { loop in
-                    for event in events { (loop.resident as? HeldUpload)?.receive(event) }
+                    let upload = loop.resident as? HeldUpload
+                    for event in events {
+                        switch event {
+                        case .content(let content): upload?.clientSent(content)
+                        case .end(let trailers): upload?.clientEnded(trailers: trailers)
+                        case .taken(let count): upload?.clientTook(count)
+                        case .overdue: upload?.clientIsOverdue()
+                        case .left: upload?.clientLeft(ClientDeparture(.closed))
+                        }
+                    }
                     continuation.resume()
                 }
             }

@@ -68,8 +68,9 @@ import Testing
             var download = Download(
                 watching: ResponseHead(.ok, fields: ["Content-Type": type], length: length)
             )
-            _ = download.spools([1])
-            return download.beginMeasuring()
+            let content: [UInt8] = [1]
+            _ = download?.spools(content.span)
+            return download?.beginMeasuring() == true
         }
         #expect(
             !isWatched("multipart/x-mixed-replace; boundary=x", nil)

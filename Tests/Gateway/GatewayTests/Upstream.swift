@@ -16,7 +16,7 @@ final class Upstream: Sendable {
     let heads = Mutex<[(target: String, fields: HeaderFields)]>([])
     let left = Counted()
     /// The one who waits in `/events`.
-    let events = Mutex<StreamedExchange?>(nil)
+    let events = Mutex<RemoteClient?>(nil)
     /// The one who posts to `/sips`, of whom is taken what the test wants.
     let sips = Mutex<Sips?>(nil)
 
@@ -137,11 +137,11 @@ final class Upstream: Sendable {
 
     /// Sends back what it is sent, trailers too.
     private final class Echo: Sendable {
-        let passage: StreamedExchange
+        let passage: RemoteClient
         let request: Request
         let hasBegun = Mutex(false)
 
-        init(_ passage: StreamedExchange, _ request: Request) {
+        init(_ passage: RemoteClient, _ request: Request) {
             self.passage = passage
             self.request = request
             passage.perform(.want(128 * 1024))
@@ -168,11 +168,11 @@ final class Upstream: Sendable {
 
     /// Takes of a body what it is told to, and answers how much that was.
     final class Sips: Sendable {
-        private let passage: StreamedExchange
+        private let passage: RemoteClient
         private let sum = Mutex(UInt64(0))
         let taken = Counted()
 
-        init(_ passage: StreamedExchange) { self.passage = passage }
+        init(_ passage: RemoteClient) { self.passage = passage }
 
         /// A number that tells other bytes, and another order.
         static func sum(_ bytes: [UInt8], after sum: UInt64 = 0) -> UInt64 {
@@ -197,10 +197,10 @@ final class Upstream: Sendable {
     }
 
     private final class Zeros: Sendable {
-        let passage: StreamedExchange
+        let passage: RemoteClient
         let left: Mutex<Int>
 
-        init(_ passage: StreamedExchange, _ count: Int) {
+        init(_ passage: RemoteClient, _ count: Int) {
             self.passage = passage
             left = Mutex(count)
             passage.perform(.begin(Response(), length: count))

@@ -71,3 +71,9 @@ import Testing
         #expect(WebSocketClose.frame == [0x88, 2, UInt8(1_012 >> 8), UInt8(1_012 & 0xFF)])
     }
 }
+
+extension WebSocketClose {
+    fileprivate mutating func place(inServers bytes: ArraySlice<UInt8>) -> Int? {
+        place(inServers: bytes.span)
+    }
+}

@@ -138,3 +138,9 @@ extension ServerConnection {
         return bytes
     }
 }
+
+extension ServerConnection {
+    mutating func send(_ content: ArraySlice<UInt8>, at now: Instant) {
+        send(content.span, at: now)
+    }
+}

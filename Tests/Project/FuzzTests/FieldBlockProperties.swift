@@ -22,10 +22,11 @@ enum FieldBlockProperties {
             guard goesOn else { return }
         }
         try hold(
-            block.trailers(within: limits)?.count ?? 0 <= fields.count,
+            block.trailers?.count ?? 0 <= fields.count,
             "no trailer is made up"
         )
         for hasBody in [false, true] {
+            var block = block
             guard let head = try? block.head(hasBody: hasBody, within: limits) else { continue }
             try check(head, of: fields, limits)
         }

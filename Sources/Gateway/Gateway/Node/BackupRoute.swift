@@ -29,14 +29,13 @@ struct BackupRoute: Sendable {
 
     private func begin(
         _ request: Request,
-        _ client: StreamedExchange
+        _ client: RemoteClient
     ) throws(Problem) -> StreamedReply {
         try request.query.allow()
         guard let journal else { throw .noJournal }
         guard request.method != .head else {
             // Without a copy its length is unknown, and so must not be sent (RFC 9110 §8.6).
-            client.perform(.begin(Response(fields: Self.fields), length: nil))
-            return .open(timeout: .seconds(5)) { _ in }
+            return .attach(timeout: .seconds(5), HeadOnly(ResponseHead(.ok, fields: Self.fields)))
         }
         let backup: JournalBackup?
         do throws(JournalError) {
@@ -46,57 +45,64 @@ struct BackupRoute: Sendable {
         }
         guard let backup else { throw .backupUnderWay }
         let download = BackupDownload(backup, client)
-        download.start(Response(fields: Self.fields))
-        return .open(timeout: journal.limits.backupTime) { download.receive($0) }
+        download.start(with: Self.fields)
+        return .attach(timeout: journal.limits.backupTime, download)
     }
 }
 
+/// Answers HEAD with a head that states no length.
+private final class HeadOnly: ClientListener {
+    private let head: ResponseHead
+
+    init(_ head: ResponseHead) { self.head = head }
+
+    func begin(with client: any Client) { _ = client.begin(head) }
+    func clientIsOverdue() {}
+}
+
 /// Sends a backup to a client, one piece after the other.
-private final class BackupDownload: Sendable {
+private final class BackupDownload: ClientListener, Sendable {
     private let backup: JournalBackup
-    private let client: StreamedExchange
+    private let client: RemoteClient
     /// Bytes of the last piece that the client's connection has not taken yet.
     private let unsent = Atomic(0)
 
-    init(_ backup: JournalBackup, _ client: StreamedExchange) {
+    init(_ backup: JournalBackup, _ client: RemoteClient) {
         self.backup = backup
         self.client = client
     }
 
-    /// Makes the copy, and sends it behind `head`.
-    func start(_ head: Response) {
+    /// Makes the copy, and sends it behind a head.
+    func start(with fields: HeaderFields) {
         backup.copy { [self] result in
             switch result {
             case .success(let bytes):
-                client.perform(.begin(head, length: bytes))
+                client.perform { _ = $0.begin(ResponseHead(.ok, fields: fields, length: bytes)) }
                 sendPiece()
             case .failure(let error):
-                client.perform(.respond(Problem.journal(error).response))
+                client.perform { $0.respond(Problem.journal(error).response) }
                 backup.end()
             }
         }
     }
 
-    func receive(_ event: StreamedEvent) {
-        switch event {
-        case .taken(let count):
-            let left = unsent.subtract(count, ordering: .relaxed).newValue
-            if left == 0 { sendPiece() }
-        // A copy that is being made ends with an error, which `start` responds with.
-        case .left, .overdue: backup.end()
-        case .content, .end: break
-        }
+    func clientTook(_ count: Int) {
+        if unsent.subtract(count, ordering: .relaxed).newValue == 0 { sendPiece() }
     }
+
+    /// A copy that is being made ends with an error, which `start` responds with.
+    func clientIsOverdue() { backup.end() }
+    func clientLeft(_ departure: ClientDeparture) { backup.end() }
 
     private func sendPiece() {
         backup.read { [self] piece in
             guard let piece, !piece.isEmpty else {
                 // The client knows the length, and so finds out if the copy is not whole.
-                client.perform(piece == nil ? .fail : .end(trailers: HeaderFields()))
+                client.perform { piece == nil ? $0.fail() : $0.end(trailers: HeaderFields()) }
                 return backup.end()
             }
             unsent.store(piece.count, ordering: .relaxed)
-            client.perform(.write(piece[...]))
+            client.perform(moving: piece.count) { $0.write(piece.span) }
         }
     }
 }

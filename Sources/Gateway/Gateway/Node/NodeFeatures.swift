@@ -89,7 +89,12 @@ final class NodeFeatures: Sendable {
         )
         monitor = RequestMonitor(log: parts.accessLog)
         streams = proxy?.streams ?? StreamLimit()
-        traffic = ServiceTraffic(access: access, streams: streams, counts: proxyCounts)
+        traffic = ServiceTraffic(
+            access: access,
+            streams: streams,
+            counts: proxyCounts,
+            loops: localServices.loops
+        )
         requests = RequestProxy(
             access: access,
             services: localServices,

@@ -86,7 +86,8 @@ package struct QuickTargets: Sendable {
 
         init(_ target: String) {
             var hash = FNVHash()
-            hash.add(target.utf8)
+            var target: String = target
+            target.withUTF8 { hash.add($0) }
             value = hash.value
         }
     }

@@ -20,6 +20,32 @@ extension ClientConnection {
         }
     }
 
+    /// Reads a head where it lies, if `bytes` begin with a whole one; returns its length.
+    ///
+    /// The driver goes on with `contentAhead` and `receive`, and without a result hands in all.
+    package mutating func readHead(startOf bytes: borrowing Span<UInt8>, at now: Instant) -> (
+        event: ClientEvent, count: Int
+    )? {
+        guard phase == .head, failure == nil, consumed == input.count else { return nil }
+        guard
+            case .complete(let head, let framing, let count) = try? parser.advance(
+                bytes,
+                isToHead: isToHead,
+                limits
+            )
+        else {
+            parser = ResponseParser()
+            return nil
+        }
+        (hasReceived, lastProgress) = (true, now)
+        do throws(ResponseFault) {
+            return (try receive(head, framing, at: now), count)
+        } catch {
+            failure = .malformed(error)
+            return nil
+        }
+    }
+
     private mutating func fail(_ failure: ClientFailure) -> ClientEvent? {
         self.failure = nil
         guard phase != .closed else { return nil }
@@ -96,6 +122,7 @@ extension ClientConnection {
         if reader.isComplete || (peerHasEnded && endsWithConnection) { return end(at: now) }
         // An idle stream keeps no buffer.
         if consumed == input.count { (input, consumed) = ([], 0) }
+        output.dropSpare()
         return peerHasEnded ? fail(.closed) : nil
     }
 

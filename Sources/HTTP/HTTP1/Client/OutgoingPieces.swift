@@ -11,7 +11,11 @@ struct OutgoingPieces: Sendable {
     /// From this size on, a piece is not copied.
     private static let largeBytes = 8 * 1024
 
+    /// The largest storage that is kept for the next head.
+    private static let spareBytes: Int = 4 * 1024
+
     private var pieces: [Piece] = []
+    private var spare: [UInt8] = []
     /// The index of the first piece that is not written.
     private var first = 0
     /// Bytes of that piece that are written.
@@ -49,8 +53,10 @@ struct OutgoingPieces: Sendable {
         if first < pieces.count, let last = pieces.last, last.bytes.count < Self.largeBytes {
             return
         }
-        pieces.append(Piece(bytes: [], content: 0))
+        pieces.append(Piece(bytes: exchange(&spare, with: []), content: 0))
     }
+
+    mutating func dropSpare() { spare = [] }
 
     /// Calls `body` with the next two pieces; each may be empty.
     func withNext<Result>(
@@ -68,7 +74,7 @@ struct OutgoingPieces: Sendable {
 
     /// Removes `number` bytes, which are written.
     ///
-    /// - Returns: how many bytes of content the pieces that are complete had.
+    /// - Returns: how many were content; a piece with framing counts when it is complete.
     mutating func removeFirst(_ number: Int) -> Int {
         var left = min(max(0, number), count)
         count -= left
@@ -77,8 +83,17 @@ struct OutgoingPieces: Sendable {
             left -= pieces[first].bytes.count - written
             done += pieces[first].content
             written = 0
-            pieces[first].bytes = []
+            var bytes: [UInt8] = exchange(&pieces[first].bytes, with: [])
+            if bytes.capacity <= Self.spareBytes {
+                bytes.removeAll(keepingCapacity: true)
+                spare = bytes
+            }
             first += 1
+        }
+        // A body of megabytes must show its progress.
+        if left > 0, pieces[first].content == pieces[first].bytes.count - written {
+            pieces[first].content -= left
+            done += left
         }
         written += left
         content -= done

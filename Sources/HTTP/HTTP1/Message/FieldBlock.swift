@@ -16,10 +16,10 @@ package struct RequestSummary: Sendable {
     }
 }
 
-/// Collects the decoded fields of a header block of HTTP/2, and makes a request's head of them.
+/// Writes the decoded fields of a header block of HTTP/2 straight into a request's head.
 ///
-/// The fields become the text of an HTTP/1.1 head, which the same parser reads. So both versions
-/// have the same checks, and no field can mean one thing here and another to an application.
+/// Each becomes a line that passes the checks of HTTP/1.1. So no field can mean one thing here and
+/// another to an application.
 package struct FieldBlock {
     package typealias Bytes = UnsafeBufferPointer<UInt8>
 
@@ -30,51 +30,56 @@ package struct FieldBlock {
         case refused(HTTPFault)
     }
 
-    private var method: [UInt8] = []
-    private var path: [UInt8] = []
-    private var authority: [UInt8]?
-    private var lines: [UInt8] = []
-    private var cookies: [UInt8] = []
-    private var hasLength: Bool = false
+    private var storage: [UInt8] = []
+    private var section = FieldSection()
+    private var facts = RequestFacts()
+    // Ranges of `storage`.
+    private var method: Range<Int> = 0..<0
+    private var path: Range<Int> = 0..<0
+    private var authority: Range<Int>?
+    /// A browser sends each cookie by itself, where HTTP/1.1 has one line for all.
+    private var cookies: [Range<Int>] = []
     private var count: Int = 0
     /// Bytes of all names and values.
     private var size: Int = 0
     private var failure: Failure?
+    /// What HTTP/1.1 finds wrong with a field; it would first look at the request line.
+    private var fault: HTTPFault?
 
     package init() {}
 
     /// Adds a field; returns false if the block is too far beyond the limits for a response.
     ///
     /// One byte can stand for a field of 4 KiB, so the limits must hold before the block has ended.
-    package mutating func add(_ name: Bytes, _ value: Bytes, within limits: HTTPLimits) -> Bool {
+    package mutating func add(_ name: Bytes, _ value: Bytes, within limits: HTTPLimits)
+        -> Bool
+    {
+        func isCalled(_ text: StaticString) -> Bool { name.span.holds(text, at: name.indices) }
         let isPseudo: Bool = name.first == UInt8(ascii: ":")
-        // A browser sends each cookie by itself, where HTTP/1.1 has one line for all.
-        let isCookie: Bool = name.count == 6 && name.elementsEqual("cookie".utf8)
+        let isCookie: Bool = isCalled("cookie")
         let continuesLine: Bool = isCookie && !cookies.isEmpty
         size += (continuesLine ? 2 : name.count) + value.count
         if !isPseudo, !continuesLine { count += 1 }
         let room: Int = limits.fieldBytes + limits.requestLineBytes
         if count > limits.fields { fail(.refused(.tooManyFields(limit: limits.fields))) }
         if size > room { fail(.refused(.fieldsTooLarge(limit: limits.fieldBytes))) }
-        guard failure == nil else { return count <= 2 * limits.fields && size <= 2 * room }
-        // libnghttp2 refuses these too; the text of the head must not depend on that.
-        if !name.span.isFieldValue(name.indices) || !value.span.isFieldValue(value.indices)
-            || name.dropFirst().contains(UInt8(ascii: ":"))
-        {
-            fail(.malformed)
+        guard case .none = failure else { return count <= 2 * limits.fields && size <= 2 * room }
+        if storage.isEmpty {
+            storage.reserveCapacity(960)
+            section.reserve()
         }
-        switch name.count {
-        case 5 where name.elementsEqual(":path".utf8): path = Array(value)
-        case 7 where name.elementsEqual(":method".utf8): method = Array(value)
-        case 7 where name.elementsEqual(":scheme".utf8): check(scheme: value)
-        case 10 where name.elementsEqual(":authority".utf8): add(authority: value)
-        case 4 where name.elementsEqual("host".utf8): add(authority: value)
-        case _ where isCookie:
-            // RFC 9113 §8.2.3
-            if !cookies.isEmpty { cookies += "; ".utf8 }
-            cookies += value
-        case _ where isPseudo: fail(.malformed)
-        default: add(line: name, value)
+        if isCookie {
+            if !value.isEmpty { cookies.append(store(value)) }
+        } else if isCalled(":authority") || isCalled("host") {
+            add(authority: value, limits)
+        } else if !isPseudo {
+            add(line: name, value, limits)
+        } else if isCalled(":path") {
+            path = store(value)
+        } else if isCalled(":method") {
+            method = store(value)
+        } else if !isCalled(":scheme") || !Self.isWebScheme(value.span) {
+            fail(.malformed)
         }
         return true
     }
@@ -82,60 +87,111 @@ package struct FieldBlock {
     private mutating func fail(_ cause: Failure) { failure = failure ?? cause }
 
     /// With another scheme, libnghttp2 lets a whole URL pass as the path.
-    private mutating func check(scheme: Bytes) {
-        if !scheme.elementsEqual("https".utf8), !scheme.elementsEqual("http".utf8) {
-            fail(.malformed)
-        }
+    private static func isWebScheme(_ scheme: borrowing Span<UInt8>) -> Bool {
+        scheme.holds("https", at: scheme.indices) || scheme.holds("http", at: scheme.indices)
+    }
+
+    private mutating func store(_ value: Bytes) -> Range<Int> {
+        // libnghttp2 refuses these too; the text of the head must not depend on that.
+        if !value.span.isFieldValue(value.indices) { fail(.malformed) }
+        storage.append(contentsOf: value)
+        return storage.count - value.count..<storage.count
     }
 
     /// A request must not be routed by one host, and reach the application with another.
-    private mutating func add(authority value: Bytes) {
-        if let authority, !authority.elementsEqual(value, by: { $0 | 0x20 == $1 | 0x20 }) {
-            fail(.malformed)
+    private mutating func add(authority value: Bytes, _ limits: HTTPLimits) {
+        if let authority {
+            let isSame: Bool = storage[authority].elementsEqual(value) {
+                ASCII.lowercased($0) == ASCII.lowercased($1)
+            }
+            return isSame ? () : fail(.malformed)
         }
-        authority = authority ?? Array(value)
+        ("host" as StaticString).withUTF8Buffer { add(line: $0, value, limits) }
+        authority = storage.count - value.count..<storage.count
     }
 
-    private mutating func add(line name: Bytes, _ value: Bytes) {
-        hasLength = hasLength || name.count == 14 && name.elementsEqual("content-length".utf8)
-        if lines.isEmpty { lines.reserveCapacity(1_024) }
-        ShortText.append(to: &lines, capacity: name.count + value.count + 4) { text in
+    private mutating func add(line name: Bytes, _ value: Bytes, _ limits: HTTPLimits) {
+        let start: Int = storage.count + 2
+        ShortText.append(to: &storage, capacity: name.count + value.count + 4) { text in
+            text.put("\r\n")
             text.put(bytes: name)
             text.put(": ")
             text.put(bytes: value)
-            text.put("\r\n")
+        }
+        let isClean: Bool = storage.span.isFieldValue(start..<storage.count)
+        let hasOwnName: Bool = isClean && parse(start..<storage.count, limits)?.count == name.count
+        if !hasOwnName, !isClean || name.contains(UInt8(ascii: ":")) { fail(.malformed) }
+    }
+
+    /// Checks a line of `storage` as HTTP/1.1 does, and returns its name; `nil` after a fault.
+    @discardableResult
+    private mutating func parse(_ line: Range<Int>, _ limits: HTTPLimits) -> Range<Int>? {
+        guard case .none = fault else { return nil }
+        do throws(HTTPFault) {
+            let bytes: [UInt8] = storage
+            let field: FieldLine = try section.add(line, bytes.span, limits)
+            try facts.add(field, bytes.span)
+            return field.name
+        } catch {
+            fault = error
+            return nil
         }
     }
 
-    /// Makes the head; a request has a body unless its stream has ended with this block.
-    package func head(hasBody: Bool, within limits: HTTPLimits) throws(Failure) -> RequestHead {
+    /// Makes the head, once; a request has a body unless its stream has ended with this block.
+    package mutating func head(hasBody: Bool, within limits: HTTPLimits) throws(Failure)
+        -> RequestHead
+    {
         if let failure { throw failure }
-        guard !method.elementsEqual("CONNECT".utf8) else {
+        guard !storage.span.holds("CONNECT", at: method) else {
             throw .refused(.badRequest(.authorityForm))
         }
-        guard let authority, path.first == UInt8(ascii: "/") || path == [UInt8(ascii: "*")] else {
+        let isPath: Bool = !path.isEmpty && storage[path.lowerBound] == UInt8(ascii: "/")
+        guard authority != nil, isPath || storage.span.holds("*", at: path) else {
             throw .malformed
         }
-        var bytes: [UInt8] = []
-        let capacity: Int =
-            80 + method.count + path.count + authority.count + lines.count + cookies.count
-        ShortText.append(to: &bytes, capacity: capacity) { text in
-            func put(_ part: [UInt8], then end: StaticString) {
-                part.withUnsafeBufferPointer { text.put(bytes: $0) }
-                text.put(end)
-            }
-            put(method, then: " ")
-            put(path, then: " HTTP/1.1\r\nhost: ")
-            put(authority, then: "\r\n")
-            put(lines, then: cookies.isEmpty ? "" : "cookie: ")
-            put(cookies, then: cookies.isEmpty ? "" : "\r\n")
-            text.put(hasBody && !hasLength ? "transfer-encoding: chunked\r\n\r\n" : "\r\n")
+        // RFC 9113 §8.2.3
+        if !cookies.isEmpty { parse(join("cookie: ", cookies, by: "; "), limits) }
+        if hasBody, facts.framing.length == nil {
+            parse(join("transfer-encoding: chunked", []), limits)
         }
+        let line: Range<Int> = join("", [method, path], by: " ", " HTTP/1.1")
         do throws(HTTPFault) {
-            return try RequestHead.parse(bytes, limits)
+            guard line.count <= limits.requestLineBytes else {
+                throw .uriTooLong(limit: limits.requestLineBytes)
+            }
+            let parsed = try RequestLine(storage.span, line)
+            guard limits.allowsLooseTargets || !parsed.target.isLoose else {
+                throw .badRequest(.target)
+            }
+            if let fault { throw fault }
+            return try RequestHead(storage, line: parsed, entries: section.entries, facts: facts)
         } catch {
             throw .refused(error)
         }
+    }
+
+    /// Adds a line that is made of earlier parts of `storage`, and returns its range.
+    private mutating func join(
+        _ start: StaticString,
+        _ parts: [Range<Int>],
+        by joint: StaticString = "",
+        _ end: StaticString = ""
+    ) -> Range<Int> {
+        let first: Int = storage.count + 2
+        let capacity: Int = parts.reduce(48) { $0 + $1.count + 2 }
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: capacity) { buffer in
+            var text = ShortText(buffer: buffer)
+            text.put("\r\n")
+            text.put(start)
+            for index in parts.indices {
+                if index > 0 { text.put(joint) }
+                text.put(storage.span, parts[index])
+            }
+            text.put(end)
+            storage.append(contentsOf: text.written)
+        }
+        return first..<storage.count
     }
 
     /// What the block says of its request so far, however malformed.
@@ -144,17 +200,18 @@ package struct FieldBlock {
             bytes.isEmpty ? nil : String(decoding: bytes, as: UTF8.self)
         }
         return RequestSummary(
-            method: text(method[...]),
-            host: text(authority?[...] ?? []),
-            path: text(path.prefix { $0 != UInt8(ascii: "?") })
+            method: text(storage[method]),
+            host: text(storage[authority ?? 0..<0]),
+            path: text(storage[path].prefix { $0 != UInt8(ascii: "?") })
         )
     }
 
     /// Makes trailers of the block; `nil` if they are malformed or beyond the limits.
-    package func trailers(within limits: HTTPLimits) -> HeaderFields? {
-        guard failure == nil else { return nil }
-        // HTTP/1.0 needs no host, so the head has only these fields.
-        let bytes: [UInt8] = Array("GET / HTTP/1.0\r\n".utf8) + lines + "\r\n".utf8
-        return try? RequestHead.parse(bytes, limits).fields
+    package var trailers: HeaderFields? {
+        // HTTP/1.0 needs no host, and allows no transfer coding.
+        guard failure == nil, fault == nil, (try? facts.bodyLength(.http10)) != nil else {
+            return nil
+        }
+        return HeaderFields(storage: storage, entries: section.entries)
     }
 }

@@ -9,7 +9,7 @@ package struct HTTPDate: Equatable, Sendable {
 
     package var text: String { String(decoding: field.dropFirst(Self.name.count), as: UTF8.self) }
 
-    private static let name = Array("\r\nDate: ".utf8)
+    static let name = Array("\r\nDate: ".utf8)
 
     /// Replaces a negative number by 0.
     package init(secondsSince1970: Int64) {

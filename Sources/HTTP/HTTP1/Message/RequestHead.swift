@@ -15,10 +15,8 @@ package final class RequestHead: Sendable {
     package let expectsContinue: Bool
     private let target: RequestTarget
 
-    /// Copies the first `count` of `bytes`, which are the head.
     init(
-        _ bytes: borrowing Span<UInt8>,
-        count: Int,
+        _ storage: [UInt8],
         line: RequestLine,
         entries: [HeaderFields.Entry],
         facts: RequestFacts
@@ -29,7 +27,6 @@ package final class RequestHead: Sendable {
         target = line.target
         keepsAlive = facts.framing.keepsAlive(line.version)
         expectsContinue = facts.expectsContinue && line.version == .http11
-        let storage = bytes.extracting(0..<count).withUnsafeBufferPointer { Array($0) }
         var fields = HeaderFields(storage: storage, entries: entries)
         if let authority = line.target.authority { fields.set("Host", fields.string(authority)) }
         self.fields = fields
@@ -155,8 +152,7 @@ struct HeadParser: Equatable, Sendable {
                 let count = scanner.lineStart
                 let entries = section.entries
                 let head = try RequestHead(
-                    bytes,
-                    count: count,
+                    Array(bytes.extracting(first: count)),
                     line: line,
                     entries: entries,
                     facts: facts

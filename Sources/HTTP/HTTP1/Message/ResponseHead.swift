@@ -5,8 +5,8 @@
 /// The fields stay as the parser has left them; a filter only adds roles to `dropped`.
 package struct ResponseHead: Sendable {
     package var status: HTTPStatus
-    private(set) var received: HeaderFields
-    private(set) var dropped: FieldRoles = .none
+    package private(set) var received: HeaderFields
+    package private(set) var dropped: FieldRoles = .none
     /// Bytes of the content, if known; for HEAD, those that GET would get.
     package var length: Int?
 

@@ -60,19 +60,22 @@ extension ShortText {
     }
 }
 
+extension [UInt8] {
+    package init(_ bytes: borrowing Span<UInt8>) {
+        self = bytes.withUnsafeBufferPointer { Array($0) }
+    }
+
+    package mutating func append(contentsOf bytes: borrowing Span<UInt8>) {
+        bytes.withUnsafeBufferPointer { append(contentsOf: $0) }
+    }
+}
+
 /// The framing that requests and responses have in common.
 extension [UInt8] {
     mutating func append(_ text: StaticString) {
         append(
             contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
         )
-    }
-
-    mutating func append(contentLength count: Int) {
-        ShortText.append(to: &self, capacity: 18 + ShortText.digitLimit) { text in
-            text.put("\r\nContent-Length: ")
-            text.put(digitsOf: UInt64(clamping: count))
-        }
     }
 
     /// Appends the line before a chunk; a line end follows the chunk's content (RFC 9112 §7.1).
@@ -99,33 +102,32 @@ extension [UInt8] {
 
 /// What HTTP/2 sends, which frames fields by itself.
 extension HeaderFields {
-    /// The bytes of one field.
-    package typealias Bytes = (name: UnsafeBufferPointer<UInt8>, value: UnsafeBufferPointer<UInt8>)
+    package typealias Bytes = UnsafeBufferPointer<UInt8>
 
-    /// Calls `body` with the fields that HTTP/2 allows, without white space around their values.
-    package func withBytes<Result>(_ body: ([Bytes]) -> Result) -> Result {
+    /// Takes each field, and then `nil`, until which the bytes of all stay.
+    package typealias Visitor = ((name: Bytes, value: Bytes)?) -> Void
+
+    /// Visits the fields that HTTP/2 allows, without white space around their values.
+    package func forEachField(except dropped: FieldRoles = .none, _ visit: Visitor) {
         storage.withUnsafeBufferPointer { bytes in
-            var fields: [Bytes] = []
-            fields.reserveCapacity(entries.count)
-            for entry in entries where entry.isClean && !entry.roles.meets(.invalid | .ofConnection)
-            {
+            for entry in entries
+            where entry.isClean && !entry.roles.meets(dropped | .invalid | .ofConnection) {
                 let value: Range<Int> = bytes.span.trimmed(entry.value)
-                fields.append((.init(rebasing: bytes[entry.name]), .init(rebasing: bytes[value])))
+                visit((Bytes(rebasing: bytes[entry.name]), Bytes(rebasing: bytes[value])))
             }
-            return body(fields)
+            visit(nil)
         }
     }
 }
 
 extension ServerResponse {
-    /// The fields with those that the connection adds; `length` is `nil` if it is not known.
-    package func allFields(length: Int?) -> HeaderFields {
-        var all: HeaderFields = fields
-        all.reserve(128)
-        all.remove(.contentLength)
-        if !isProxied || !all.contains(.date) { all.set(.date, date.text) }
-        if let requestID { all.set(.requestID, requestID) }
-        if let length, status.allowsContent { all.append(.contentLength, String(length)) }
-        return all
+    /// The same with `Date`; the connection adds the length and the request's ID.
+    package func forEachField(_ visit: HeaderFields.Visitor) {
+        let own: Range<Int>? = ownDate
+        (own == nil ? date.field : fields.storage).withUnsafeBufferPointer { bytes in
+            let value: Range<Int> = own ?? HTTPDate.name.count..<bytes.count
+            ("date" as StaticString).withUTF8Buffer { visit(($0, .init(rebasing: bytes[value]))) }
+            fields.forEachField(except: dropped | .framing | .stamp, visit)
+        }
     }
 }

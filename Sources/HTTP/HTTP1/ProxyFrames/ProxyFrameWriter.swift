@@ -53,7 +53,9 @@ package enum ProxyFrameWriter {
     }
 
     /// `bytes` must not be empty.
-    package static func content(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
+    package static func content(_ bytes: ArraySlice<UInt8>) -> [UInt8] { content(bytes.span) }
+
+    static func content(_ bytes: borrowing Span<UInt8>) -> [UInt8] {
         var frame: [UInt8] = []
         frame.reserveCapacity(overhead + bytes.count)
         append(content: bytes, to: &frame)
@@ -61,10 +63,10 @@ package enum ProxyFrameWriter {
     }
 
     /// Appends a frame of content; `bytes` must not be empty.
-    static func append(content bytes: ArraySlice<UInt8>, to frames: inout [UInt8]) {
+    static func append(content bytes: borrowing Span<UInt8>, to frames: inout [UInt8]) {
         frames.append(ProxyFrameType.content.rawValue)
         append(UInt64(bytes.count), bytes: 4, to: &frames)
-        frames += bytes
+        frames.append(contentsOf: bytes)
     }
 
     /// Drops trailers that exceed the limits, which is always allowed (RFC 9110 §6.5.1).
@@ -202,6 +204,18 @@ package struct ProxyFrameSender: Sendable {
         backlog += content
     }
 
+    /// Returns the frame of `content` if nothing waits and there is room; otherwise adds it.
+    package mutating func frame(orAdd content: borrowing Span<UInt8>) -> [UInt8]? {
+        let count: Int = ProxyFrameWriter.overhead + content.count
+        guard backlog.isEmpty, content.count <= Self.largestPiece, outstanding + count <= window
+        else {
+            add(Array(content))
+            return nil
+        }
+        outstanding += count
+        return ProxyFrameWriter.content(content)
+    }
+
     /// Sends the frame `end` after all content.
     package mutating func close(with end: [UInt8]) { self.end = end }
 
@@ -219,7 +233,9 @@ package struct ProxyFrameSender: Sendable {
         let count = frames.count + content + (end?.count ?? 0)
         guard count <= limit else { return false }
         frames.reserveCapacity(count)
-        if waiting > 0 { ProxyFrameWriter.append(content: backlog[written...], to: &frames) }
+        if waiting > 0 {
+            ProxyFrameWriter.append(content: backlog.span.extracting(written...), to: &frames)
+        }
         if let end { frames += end }
         defer { (backlog, written, end) = ([], 0, nil) }
         return end != nil

@@ -9,6 +9,8 @@ package struct ServerResponse: Equatable, Sendable {
     /// `X-Request-Id`, and ignores them here, except that `Connection: close` closes the
     /// connection.
     package var fields: HeaderFields
+    /// The roles of the fields that are left out.
+    package var dropped: FieldRoles = .none
     package var body: [UInt8]
     /// Sent as `X-Request-Id`.
     package var requestID: String?
@@ -29,6 +31,10 @@ package struct ServerResponse: Equatable, Sendable {
         self.requestID = requestID
         self.date = date
     }
+
+    /// Where `fields` have the application's `Date`.
+    var ownDate: Range<Int>? { isProxied ? fields.range(of: .date) : nil }
+    var asksToClose: Bool { !dropped.meets(.hopByHop) && fields.asksToClose }
 }
 
 /// A response that is sent many times: everything but its date and request ID is serialized once.
@@ -87,29 +93,28 @@ struct ResponseSerializer {
     /// From this size on, it is cheaper to write a body from where it lies than to copy it.
     static let largeBodyBytes = 8 * 1024
 
-    /// - Returns: the body, if it is large and must be written after `output`.
-    func append(_ response: ServerResponse, to output: inout [UInt8]) -> [UInt8]? {
-        let isLarge = response.body.count >= Self.largeBodyBytes
-        if output.isEmpty {
-            let fieldBytes = response.fields.storage.count
-            output.reserveCapacity(256 + fieldBytes + (isLarge ? 0 : response.body.count))
-        }
-        Self.appendHead(response.status, response.fields, to: &output)
-        let own: Range<Int>? = response.isProxied ? response.fields.range(of: .date) : nil
-        if own == nil { output.append(contentsOf: response.date.field) }
-        let capacity: Int = 32 + (own?.count ?? 0) + (response.requestID?.utf8.count ?? 0)
+    /// Appends the head of a response whose content has `length` bytes, unless there is `framing`.
+    func append(head response: borrowing ServerResponse, length: Int, to output: inout [UInt8]) {
+        let own: Range<Int>? = response.ownDate
+        let capacity: Int =
+            208 + response.fields.lineBytes + (response.requestID?.utf8.count ?? 0)
+            + keepAlive.count
         ShortText.append(to: &output, capacity: capacity) { text in
+            text.put(statusLine: response.status)
+            text.put(response.fields, except: response.dropped | .framing | .stamp)
             if let own {
                 text.put("\r\nDate: ")
                 text.put(value: response.fields.storage.span.extracting(own))
+            } else {
+                response.date.field.withUnsafeBufferPointer { text.put(bytes: $0) }
             }
             if let id = response.requestID {
                 text.put("\r\nX-Request-Id: ")
                 text.put(value: id)
             }
+            if !closes { keepAlive.withUnsafeBufferPointer { text.put(bytes: $0) } }
+            putEnd(response.status, length: length, &text)
         }
-        if !closes { output.append(contentsOf: keepAlive) }
-        return appendRest(response.status, response.body, to: &output)
     }
 
     /// `requestID` must be visible ASCII.
@@ -139,12 +144,8 @@ struct ResponseSerializer {
 
     /// Appends the status line and the fields, without the last line end.
     static func appendHead(_ status: HTTPStatus, _ fields: HeaderFields, to output: inout [UInt8]) {
-        let reason: String = status.reason
-        ShortText.append(to: &output, capacity: 16 + reason.utf8.count + fields.lineBytes) { text in
-            text.put("HTTP/1.1 ")
-            text.put(digitsOf: UInt64(status.code))
-            text.put(" ")
-            text.put(value: reason)
+        ShortText.append(to: &output, capacity: 48 + fields.lineBytes) { text in
+            text.put(statusLine: status)
             text.put(fields, except: .framing | .stamp)
         }
     }
@@ -153,23 +154,43 @@ struct ResponseSerializer {
     ///
     /// - Returns: the body, if it is large and must be written after `output`.
     func appendRest(_ status: HTTPStatus, _ body: [UInt8], to output: inout [UInt8]) -> [UInt8]? {
-        if status.allowsContent {
-            switch framing {
-            case nil: output.append(contentLength: body.count)
-            case .known(let count): output.append(contentLength: count)
-            case .chunks: output.append("\r\nTransfer-Encoding: chunked")
-            case .close: break
-            }
-        }
-        if closes {
-            output.append("\r\nConnection: close")
-        } else if saysKeepAlive {
-            output.append("\r\nConnection: keep-alive")
-        }
-        output.append("\r\n\r\n")
+        ShortText.append(to: &output, capacity: 72) { putEnd(status, length: body.count, &$0) }
+        return append(body, of: status, to: &output)
+    }
+
+    /// - Returns: the body, if it is large and must be written after `output`.
+    func append(_ body: [UInt8], of status: HTTPStatus, to output: inout [UInt8]) -> [UInt8]? {
         guard status.allowsContent, !isHead else { return nil }
         if body.count >= Self.largeBodyBytes { return body }
         output.append(contentsOf: body)
         return nil
+    }
+
+    /// Puts the framing fields and the empty line, which take at most 72 bytes.
+    private func putEnd(_ status: HTTPStatus, length: Int, _ text: inout ShortText) {
+        switch framing ?? .known(length) {
+        case _ where !status.allowsContent, .close: break
+        case .known(let count):
+            text.put("\r\nContent-Length: ")
+            text.put(digitsOf: UInt64(clamping: count))
+        case .chunks: text.put("\r\nTransfer-Encoding: chunked")
+        }
+        if closes {
+            text.put("\r\nConnection: close")
+        } else if saysKeepAlive {
+            text.put("\r\nConnection: keep-alive")
+        }
+        text.put("\r\n\r\n")
+    }
+}
+
+extension ShortText {
+    /// Takes at most 48 bytes.
+    fileprivate mutating func put(statusLine status: HTTPStatus) {
+        put("HTTP/1.1 ")
+        put(digitsOf: UInt64(status.code))
+        put(" ")
+        var reason: String = status.reason
+        reason.withUTF8 { put(bytes: $0) }
     }
 }

@@ -113,21 +113,20 @@ extension ServerConnection {
         at now: Instant
     ) -> ServerEffect {
         guard phase == .answering else { return .wait }
-        let keeps = mayKeepAlive(asksToClose: response.fields.asksToClose) && !exchange.isHTTP10
+        let keeps = mayKeepAlive(asksToClose: response.asksToClose) && !exchange.isHTTP10
         outgoing = OutgoingStream(
             keepsAlive: keeps,
             framing: length.map { .known($0) } ?? (exchange.isHTTP10 ? .close : .chunks)
         )
         beginResponse(at: now)
-        // `isHead` leaves out the first piece, which `send` writes below with its framing.
         let serializer = ResponseSerializer(
             closes: !keeps,
             saysKeepAlive: false,
-            isHead: true,
+            isHead: exchange.isHead,
             keepAlive: sharedLimits.keepAlive,
             framing: outgoing.framing
         )
-        _ = serializer.append(response, to: &output)
+        serializer.append(head: response, length: 0, to: &output)
         guard response.status.allowsContent, !exchange.isHead else {
             return endResponse(keepsAlive: keeps, at: now)
         }
@@ -138,7 +137,7 @@ extension ServerConnection {
             phase = .closed
             return .wait
         }
-        send(response.body[...], at: now)
+        send(response.body.span, at: now)
         return .wait
     }
 
@@ -146,14 +145,14 @@ extension ServerConnection {
     ///
     /// If it exceeds the stated length, the excess is dropped, and the connection closes after the
     /// response.
-    package mutating func send(_ content: ArraySlice<UInt8>, at now: Instant) {
+    package mutating func send(_ content: borrowing Span<UInt8>, at now: Instant) {
         guard phase == .streaming, !content.isEmpty else { return }
         beginWrite(at: now)
         switch outgoing.framing {
         case .close:
             output.append(contentsOf: content)
         case .known(let left):
-            output.append(contentsOf: content.prefix(left))
+            output.append(contentsOf: content.extracting(first: left))
             outgoing.framing = .known(left - min(left, content.count))
             if content.count > left { outgoing.keepsAlive = false }
         case .chunks:
@@ -228,7 +227,11 @@ extension ServerConnection {
     package mutating func upgrade(_ response: ServerResponse, at now: Instant) {
         guard phase == .answering, reading.isEmpty else { return }
         beginResponse(at: now)
-        ResponseSerializer.appendHead(response.status, response.fields, to: &output)
+        ResponseSerializer.appendHead(
+            response.status,
+            response.fields.without(response.dropped),
+            to: &output
+        )
         output.append("\r\nConnection: Upgrade\r\n\r\n")
         var bytes = RequestReading()
         bytes.body = .untilClose

@@ -173,9 +173,25 @@ package struct ServerConnection: ~Copyable, Sendable {
     /// Responds to the current request, if there is one.
     package mutating func respond(_ response: ServerResponse, at now: Instant) -> ServerEffect {
         guard isAwaitingResponse else { return .wait }
-        let keeps = mayKeepAlive(asksToClose: response.fields.asksToClose)
+        let keeps = mayKeepAlive(asksToClose: response.asksToClose)
         let serializer = makeSerializer(keeps, at: now)
-        if let body = serializer.append(response, to: &output) { tail = body }
+        serializer.append(head: response, length: response.body.count, to: &output)
+        if let body = serializer.append(response.body, of: response.status, to: &output) {
+            tail = body
+        }
+        return endResponse(keepsAlive: keeps, at: now)
+    }
+
+    /// The same with a copy of `content` in place of the response's body.
+    package mutating func respond(
+        _ response: ServerResponse,
+        content: borrowing Span<UInt8>,
+        at now: Instant
+    ) -> ServerEffect {
+        guard isAwaitingResponse else { return .wait }
+        let keeps = mayKeepAlive(asksToClose: response.asksToClose)
+        makeSerializer(keeps, at: now).append(head: response, length: content.count, to: &output)
+        if response.status.allowsContent, !exchange.isHead { output.append(contentsOf: content) }
         return endResponse(keepsAlive: keeps, at: now)
     }
 

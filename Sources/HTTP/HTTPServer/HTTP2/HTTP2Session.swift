@@ -47,7 +47,10 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     private(set) var lastContent: Instant = .origin
     private(set) var lastSent: Instant = .origin
     private(set) var isNew: Bool = true
-    private var streams: [StreamID: HTTP2Stream] = [:]
+    private let source: RequestSource
+    private var streams = StreamTable<HTTP2Stream>()
+    /// The streams whose listeners have asked for more of a body that has arrived.
+    private var wanting: [HTTP2Stream] = []
     /// The streams whose body is being dropped, with the time of their reset.
     private var discarded: [StreamID: Instant] = [:]
     private let permits = StreamPermit.Count()
@@ -65,6 +68,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         self.socket = socket
         self.server = server
         self.connection = connection
+        source = RequestSource(socket.peer, isSecure: true, isHTTP2: true, isProxied: true)
         lastWrite = server.loop.now
         lastStream = lastWrite
         // A small response must not wait behind megabytes of a download in the system's buffer.
@@ -108,7 +112,14 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     }
 
     private func handleEvents() {
-        for event in connection.takeEvents() where !isClosed {
+        var events: [HTTP2Connection.Event] = exchange(&server.events, with: [])
+        connection.swapEvents(with: &events)
+        defer {
+            // Each connection keeps one such array.
+            events.removeAll(keepingCapacity: events.capacity <= 16)
+            server.events = events
+        }
+        for event in events where !isClosed {
             switch event {
             case .request(let id, let head, let hasBody):
                 if begin(id) { open(id, head, hasBody: hasBody) }
@@ -129,7 +140,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
                 connection.setWindow(of: id, to: HTTP2Limits.sharedWindow)
             case .closed(let id, let isCancelled):
                 if !discarded.isEmpty { discarded[id] = nil }
-                streams.removeValue(forKey: id)?.close(isCancelled ? .cancelled : .malformed)
+                streams.remove(id)?.close(isCancelled ? .cancelled : .malformed)
                 lastStream = now
             case .fault(let fault):
                 server.counters.count { $0.http2Faults[fault.rawValue, default: 0] += 1 }
@@ -156,9 +167,17 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
             server.counters.count { $0.http2StreamsRefused += 1 }
             return responder.refuse(id, head, .refused)
         }
-        let routed: RoutedRequest = server.dispatch(head, from: socket)
-        let metadata: RequestMetadata = server.begin(routed)
-        guard case .pass(let handler) = routed.step else {
+        var routed: RoutedRequest?
+        var handler: StreamedHandler? = server.sole?.handler
+        let metadata: RequestMetadata
+        if let sole = server.sole {
+            metadata = server.begin(head, at: sole)
+        } else {
+            let dispatch: RoutedRequest = server.dispatch(head, from: socket)
+            if case .pass(let streamed) = dispatch.step { handler = streamed }
+            (routed, metadata) = (dispatch, server.begin(dispatch))
+        }
+        guard let handler else {
             server.countDeparture(metadata)
             return responder.refuse(id, head, .needsHTTP1)
         }
@@ -167,30 +186,17 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
             return responder.refuse(id, RequestSummary(head), with: problem, metadata)
         }
         let permit = StreamPermit(of: socket.peer, in: server.context.quota, permits)
-        let stream = HTTP2Stream(id, head, of: self, permit)
-        streams[id] = stream
-        let request = Request(
-            routed,
-            body: [],
-            id: metadata.id,
-            from: socket.peer,
-            isSecure: true,
-            isHTTP2: true
-        )
-        let remote = StreamedExchange(
-            server: server.mailbox,
-            session: socket.id,
-            request: UInt64(id)
-        )
-        stream.begin(handler(request, remote), metadata, hasBody: hasBody)
+        let stream = HTTP2Stream(id, head, metadata, of: self, permit)
+        streams.add(stream, as: id)
+        let request = Request(head, routed, body: [], id: metadata.id, from: source)
+        let remote = RemoteClient(server: server.mailbox, session: socket.id, request: UInt64(id))
+        stream.begin(handler(request, remote), hasBody: hasBody)
         hasChanged(stream)
     }
 
-    func perform(_ number: UInt64, _ actions: [StreamedExchange.Action]) {
-        guard let stream = streams[StreamID(clamping: number)], let exchange = stream.exchange
-        else { return }
-        stream.perform(actions.map { (exchange, $0) }[...], of: exchange)
-    }
+    func client(of number: UInt64) -> (any Client)? { streams[StreamID(clamping: number)] }
+
+    func deliverLater(to stream: HTTP2Stream) { if !isClosed { wanting.append(stream) } }
 
     /// Notes that a stream may have frames to send, and an earlier deadline.
     func hasChanged(_ stream: HTTP2Stream) {
@@ -208,6 +214,10 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     /// Writes the frames of all streams together.
     func turnEnds() {
         isScheduled = false
+        for stream in exchange(&wanting, with: []) {
+            stream.deliver()
+            hasChanged(stream)
+        }
         guard !isClosed else { return }
         guard let hasMore = write() else { return close(ClientEnd(socket.stream.pendingError())) }
         guard !isClosed else { return }
@@ -296,7 +306,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         case .lingering(let end) where end <= now: return close(.closed)
         default: break
         }
-        for stream in streams.values {
+        for stream in streams.all {
             stream.endWhatIsOverdue()
             hasChanged(stream)
         }
@@ -306,11 +316,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     // MARK: The end
 
     func readmit() {
-        for stream in streams.values
-        where stream.exchange?.metadata.request?.refusal(by: server.router, of: socket.peer) != nil
-        {
-            stream.reset(.cancelled, .excluded)
-        }
+        for stream in streams.all { stream.readmit() }
         scheduleEndOfTurn()
     }
 
@@ -342,7 +348,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
 
     func cutOff() { endExchanges() }
 
-    func endExchanges() { for stream in streams.values { stream.exchange?.cutOff() } }
+    func endExchanges() { for stream in streams.all { stream.cutOff() } }
 
     private func linger() throws(Errno) {
         if case .lingering = phase { return }
@@ -352,7 +358,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     }
 
     private func closeStreams(_ departure: ClientEnd) {
-        for stream in exchange(&streams, with: [:]).values { stream.close(departure) }
+        for stream in exchange(&streams, with: StreamTable()).all { stream.close(departure) }
     }
 
     func close(_ departure: ClientEnd) {

@@ -6,16 +6,17 @@ import HTTP2
 import Reactor
 
 /// One request on a connection with HTTP/2, for the same handler as a request of HTTP/1.1.
-final class HTTP2Stream: ExchangeOwner {
+final class HTTP2Stream: Client {
     /// An upload waits behind the others of its connection for at most this times `bodyProgress`.
     private static let longestQueueing: Int = 20
 
     private let id: HTTP2Connection.StreamID
     private let session: HTTP2Session
     private let head: RequestHead
+    private let metadata: RequestMetadata
     private let permit: StreamPermit
     /// `nil` once the response has ended, or the client has gone.
-    private(set) var exchange: ActiveExchange? { didSet { oldValue?.detach() } }
+    private var exchange: StreamedRequest?
 
     /// The part of the body that the handler has not got, and its end.
     private var arrived: [UInt8] = []
@@ -36,11 +37,13 @@ final class HTTP2Stream: ExchangeOwner {
     init(
         _ id: HTTP2Connection.StreamID,
         _ head: RequestHead,
+        _ metadata: RequestMetadata,
         of session: HTTP2Session,
         _ permit: StreamPermit
     ) {
         self.id = id
         self.head = head
+        self.metadata = metadata
         self.session = session
         self.permit = permit
         lastContent = session.server.loop.now
@@ -50,24 +53,16 @@ final class HTTP2Stream: ExchangeOwner {
     private var server: ServerLoop { session.server }
     private var connection: HTTP2Connection { session.connection }
     private var now: Instant { server.loop.now }
+    private var listener: (any ClientListener)? { exchange?.listener }
+    var loop: EventLoop { server.loop }
 
-    func begin(_ reply: consuming StreamedReply, _ metadata: RequestMetadata, hasBody: Bool) {
+    func begin(_ reply: consuming StreamedReply, hasBody: Bool) {
         if !hasBody || head.length == .none { trailers = HeaderFields() }
         switch consume reply {
         case .now(let response): respond(response, metadata)
-        case .open(let timeout, let receive):
-            begin(.attach(timeout: timeout, ClosureListener(receive)), metadata, hasBody: hasBody)
         case .attach(let timeout, let listener):
-            let exchange = ActiveExchange(
-                of: self,
-                on: server,
-                listener,
-                metadata,
-                timeout: timeout
-            )
-            exchange.permit = permit
-            self.exchange = exchange
-            listener.begin(with: exchange)
+            exchange = StreamedRequest(listener, timeout: timeout, at: now)
+            listener.begin(with: self)
             deliver()
         }
     }
@@ -87,21 +82,22 @@ final class HTTP2Stream: ExchangeOwner {
         deliver()
     }
 
-    private func deliver() {
-        guard let exchange else { return }
+    /// Passes on as much of the body as the listener has asked for.
+    func deliver() {
+        guard let listener = exchange?.listener else { return }
         if let wanted = credit, wanted > 0, !arrived.isEmpty {
             let content: [UInt8] = takeArrived()
             credit = wanted - content.count
             connection.consume(content.count, of: id)
-            exchange.progress(at: now)
-            exchange.receive(.content(content))
+            exchange?.progress(at: now)
+            listener.clientSent(content)
         }
-        guard arrived.isEmpty, let trailers, !exchange.hasEnded,
+        guard arrived.isEmpty, let trailers, exchange?.hasEnded == false,
             credit != nil || head.length == .none
         else { return }
-        exchange.hasEnded = true
-        exchange.progress(at: now)
-        exchange.receive(.end(trailers: trailers))
+        exchange?.hasEnded = true
+        exchange?.progress(at: now)
+        listener.clientEnded(trailers: trailers)
     }
 
     private func takeArrived() -> [UInt8] {
@@ -109,8 +105,9 @@ final class HTTP2Stream: ExchangeOwner {
         return Swift.exchange(&arrived, with: [])
     }
 
-    private func want(_ count: Int) {
-        guard count > 0 else { return }
+    func want(_ count: Int) {
+        exchange?.progress(at: now)
+        guard exchange != nil, count > 0 else { return }
         let former: Int = credit ?? 0
         if credit == nil, head.expectsContinue, trailers == nil, exchange?.hasBegun == false {
             connection.sendContinue(on: id)
@@ -118,7 +115,8 @@ final class HTTP2Stream: ExchangeOwner {
         if former <= 0 { lastContent = now }
         credit = former + count
         if trailers == nil { widenWindow() }
-        deliver()
+        if !arrived.isEmpty || trailers != nil { session.deliverLater(to: self) }
+        session.hasChanged(self)
     }
 
     /// Takes up to half of the shared window, so that each further upload finds some.
@@ -135,46 +133,70 @@ final class HTTP2Stream: ExchangeOwner {
 
     // MARK: The response
 
-    var takesDirectContent: Bool { false }
-    var directSocket: Int32? { nil }
+    func respond(_ response: Response) {
+        guard exchange?.hasBegun == false else { return fail() }
+        exchange = nil
+        respond(response, metadata)
+        session.hasChanged(self)
+    }
 
-    func perform(_ entries: ArraySlice<ActionQueue.Entry>, of exchange: ActiveExchange) {
-        exchange.progress(at: now)
-        for index in entries.indices where exchange === self.exchange {
-            apply(entries[index].action, exchange)
+    func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
+        guard exchange?.hasBegun == false else { return fail() }
+        exchange = nil
+        if begin(head, length: content.count) {
+            send(content)
+            connection.end(id, trailers: HeaderFields())
         }
         session.hasChanged(self)
     }
 
-    private func apply(_ action: StreamedExchange.Action, _ exchange: ActiveExchange) {
-        switch action {
-        case .want(let count): want(count)
-        case .respond(let response) where !exchange.hasBegun:
-            self.exchange = nil
-            respond(response, exchange.metadata)
-        case .begin(var response, let length) where !exchange.hasBegun:
-            exchange.hasBegun = true
-            exchange.deadline = nil
-            response.isProxied = true
-            let hasContent: Bool = session.responder.begin(
-                response,
-                length: length,
-                to: head.method,
-                on: id,
-                exchange.metadata
-            )
-            if !hasContent { self.exchange = nil }
-        case .write(let content) where exchange.hasBegun:
-            write(content)
-        case .end(let trailers) where exchange.hasBegun:
-            self.exchange = nil
-            connection.end(id, trailers: trailers)
-        case .begin, .write, .passed: break
-        case .respond, .end, .fail, .upgrade:
-            guard exchange.hasBegun else { return reset(.cancelled, .stopped) }
-            self.exchange = nil
+    func begin(_ head: ResponseHead) -> Bool {
+        guard exchange?.hasBegun == false else { return false }
+        if begin(head, length: head.length) { exchange?.beginResponse() } else { exchange = nil }
+        session.hasChanged(self)
+        return exchange != nil
+    }
+
+    /// No request over HTTP/2 offers another protocol.
+    func upgrade(_ head: ResponseHead, idle: Duration) { fail() }
+
+    func write(_ content: borrowing Span<UInt8>) {
+        guard exchange?.hasBegun == true else { return }
+        send(content)
+        session.hasChanged(self)
+    }
+
+    func passed(_ count: Int) {}
+
+    func end(trailers: HeaderFields) {
+        guard exchange?.hasBegun == true else { return fail() }
+        exchange = nil
+        connection.end(id, trailers: trailers)
+        session.hasChanged(self)
+    }
+
+    func fail() {
+        guard let former = exchange.take() else { return }
+        if former.hasBegun {
             connection.breakOff(id)
+        } else {
+            server.countDeparture(metadata)
+            reset(.cancelled, .stopped)
         }
+        session.hasChanged(self)
+    }
+
+    /// The frames of all streams are written together, at the end of the turn.
+    func flush() {}
+
+    private func begin(_ response: ResponseHead, length: Int?) -> Bool {
+        session.responder.begin(
+            server.response(response, metadata),
+            length: length,
+            to: head.method,
+            on: id,
+            metadata
+        )
     }
 
     private func respond(_ response: Response, _ metadata: RequestMetadata) {
@@ -183,16 +205,16 @@ final class HTTP2Stream: ExchangeOwner {
         lastSent = now
     }
 
-    private func write(_ content: ArraySlice<UInt8>) {
+    private func send(_ content: borrowing Span<UInt8>) {
         if unsent == 0 { lastSent = now }
         unsent += content.count
-        connection.write(content, on: id)
+        connection.write(Array(content), on: id)
     }
 
     func noteSent(_ count: Int) {
         unsent -= count
         lastSent = now
-        exchange?.receive(.taken(count))
+        listener?.clientTook(count)
     }
 
     // MARK: Time, and the end
@@ -206,7 +228,7 @@ final class HTTP2Stream: ExchangeOwner {
         return next == .distantFuture ? nil : next
     }
 
-    var isAwaitingContent: Bool { exchange != nil && trailers == nil && credit ?? 0 > 0 }
+    private var isAwaitingContent: Bool { exchange != nil && trailers == nil && credit ?? 0 > 0 }
 
     private var contentDeadline: Instant {
         let limit: Duration = server.limits.values.bodyProgress
@@ -224,7 +246,9 @@ final class HTTP2Stream: ExchangeOwner {
             return reset(.cancelled, .notReading)
         }
         guard isAwaitingContent, contentDeadline <= now else {
-            return exchange?.checkDeadline(at: now) ?? ()
+            let (now, awaitsContent): (Instant, Bool) = (now, isAwaitingContent)
+            return exchange?.isOverdue(at: now, awaitsContent: awaitsContent) == true
+                ? cutOff() : ()
         }
         guard exchange?.hasBegun == false else { return reset(.cancelled, .stalled) }
         leave(.stalled)
@@ -232,7 +256,20 @@ final class HTTP2Stream: ExchangeOwner {
         respond(server.router.problem(ServerProblem(.timeout)), metadata)
     }
 
-    func reset(_ cause: StreamReset, _ departure: ClientEnd) {
+    /// Has the listener end the request now.
+    func cutOff() {
+        exchange?.deadline = nil
+        listener?.clientIsOverdue()
+    }
+
+    /// Resets the stream if its client may not make the request any more.
+    func readmit() {
+        guard exchange != nil, metadata.refusal(by: server.router, of: session.socket.peer) != nil
+        else { return }
+        reset(.cancelled, .excluded)
+    }
+
+    private func reset(_ cause: StreamReset, _ departure: ClientEnd) {
         isReset = true
         connection.reset(id, cause)
         leave(departure)
@@ -246,13 +283,12 @@ final class HTTP2Stream: ExchangeOwner {
     }
 
     private func leave(_ departure: ClientEnd) {
-        guard let exchange else { return }
-        if exchange.listener?.outlivesClient == true {
+        if listener?.outlivesClient == true {
             credit = .max
             deliver()
         }
-        if !exchange.hasBegun { server.countDeparture(exchange.metadata) }
-        exchange.leave(departure)
-        self.exchange = nil
+        guard let former = exchange.take() else { return }
+        if !former.hasBegun { server.countDeparture(metadata) }
+        former.listener.clientLeft(ClientDeparture(departure, charges: [permit]))
     }
 }

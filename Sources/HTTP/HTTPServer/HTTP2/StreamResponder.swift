@@ -16,7 +16,7 @@ struct StreamResponder {
         self.server = server
     }
 
-    /// Sends a complete response; returns whether it has content.
+    /// Sends a complete response of this node; returns whether it has content.
     @discardableResult
     func respond(
         _ response: Response,
@@ -29,17 +29,25 @@ struct StreamResponder {
         var response: Response = response
         response.forbidCaching()
         let body: [UInt8] = response.body
-        guard begin(response, length: body.count, to: method, on: id, metadata) else {
+        guard
+            begin(
+                server.response(response, metadata),
+                length: body.count,
+                to: method,
+                on: id,
+                metadata
+            )
+        else {
             return false
         }
-        connection.write(body[...], on: id)
+        connection.write(body, on: id)
         connection.end(id, trailers: HeaderFields())
         return true
     }
 
     /// Sends the head of a response; returns whether content follows.
     func begin(
-        _ head: Response,
+        _ head: ServerResponse,
         length: Int?,
         to method: HTTPMethod,
         on id: Int32,
@@ -47,8 +55,7 @@ struct StreamResponder {
     ) -> Bool {
         server.count(head.status, bytes: length ?? 0, metadata, to: socket)
         let hasContent: Bool = head.status.allowsContent && method != .head && length != 0
-        let fields: HeaderFields = server.response(head, metadata).allFields(length: length)
-        connection.respond(on: id, head.status, fields, hasContent: hasContent)
+        connection.respond(on: id, head, length: length, hasContent: hasContent)
         return hasContent
     }
 

@@ -5,79 +5,111 @@ package import Reactor
 
 /// A complete and validated request, as handlers get it.
 package struct Request: Sendable {
-    private let dispatch: RoutedRequest
-    private let address: SocketAddress
-    package let isSecure: Bool
-    package let isHTTP2: Bool
+    private let head: RequestHead
+    /// `nil` at a router with one handler for everything, which decodes no target.
+    private let dispatch: RoutedRequest?
+    private let source: RequestSource
     package let body: [UInt8]
     /// The client's `X-Request-Id`, if it has 1 to 128 visible ASCII characters; otherwise a
     /// generated ID.
     package let id: String
 
     init(
-        _ dispatch: RoutedRequest,
+        _ head: RequestHead,
+        _ dispatch: RoutedRequest?,
         body: [UInt8],
         id: String,
-        from address: SocketAddress,
-        isSecure: Bool = false,
-        isHTTP2: Bool = false
+        from source: RequestSource
     ) {
-        self.isHTTP2 = isHTTP2
+        self.head = head
         self.dispatch = dispatch
-        self.address = address
-        self.isSecure = isSecure
+        self.source = source
         self.body = body
         self.id = id
     }
 
-    package var method: HTTPMethod { dispatch.head.method }
+    init(_ dispatch: RoutedRequest, body: [UInt8], id: String, from address: SocketAddress) {
+        self.init(dispatch.head, dispatch, body: body, id: id, from: RequestSource(address))
+    }
+
+    package var method: HTTPMethod { head.method }
 
     /// The path, percent-decoded once, after routing: `%2F` does not separate segments.
-    package var path: String { dispatch.path }
+    package var path: String { dispatch?.path ?? head.path }
 
     /// The segments that matched the pattern's `{names}`, percent-decoded.
-    package var parameters: [String: String] { dispatch.parameters }
+    package var parameters: [String: String] { dispatch?.parameters ?? [:] }
 
     /// The percent-encoded path.
-    package var rawPath: String { dispatch.head.path }
+    package var rawPath: String { head.path }
 
     /// The percent-encoded query, without its question mark.
-    package var rawQuery: String? { dispatch.head.query }
+    package var rawQuery: String? { head.query }
 
     /// The percent-encoded path with its query.
-    package var rawTarget: String { dispatch.head.pathAndQuery }
+    package var rawTarget: String { head.pathAndQuery }
 
-    package var length: BodyLength { dispatch.head.length }
+    package var length: BodyLength { head.length }
 
-    package var version: HTTPVersion { dispatch.head.version }
+    package var version: HTTPVersion { head.version }
 
     /// Whether the client waits for 100 Continue before it sends the body.
-    package var expectsContinue: Bool { dispatch.head.expectsContinue }
+    package var expectsContinue: Bool { head.expectsContinue }
 
-    package var query: Query { dispatch.query }
+    package var query: Query { dispatch?.query ?? Query() }
 
-    package var fields: HeaderFields { dispatch.head.fields }
+    package var fields: HeaderFields { head.fields }
 
     /// The common names of the client's certificate; empty without a certificate.
-    package var clientNames: [String] { dispatch.clientNames }
+    package var clientNames: [String] { dispatch?.clientNames ?? [] }
 
     /// Notes that this request needs the rights of `group` beside those of its route.
     ///
     /// `Server.readmit()` ends the request if its client loses them. The need may depend only on
     /// the head, because requests with the same head share the metadata.
-    package func require(_ group: RouteGroup) { dispatch.require(group) }
+    package func require(_ group: RouteGroup) { dispatch?.require(group) }
 
     /// The client's address: `127.0.0.1:5312`, or `unix`.
-    package var peer: String { address.peerName }
+    package var peer: String { source.address.peerName }
 
     /// The client's address; without a path for a unix socket.
-    package var client: SocketAddress { address }
+    package var client: SocketAddress { source.address }
 
     /// The client's IP address; empty for a unix socket.
-    package var clientHost: String { if case .unix = address { "" } else { address.unmapped.host } }
+    package var clientHost: String { source.host }
 
     /// The scheme of the connection: `http` or `https`.
     package var scheme: String { isSecure ? "https" : "http" }
+
+    package var isSecure: Bool { source.isSecure }
+    package var isHTTP2: Bool { source.isHTTP2 }
+}
+
+/// What the requests of one connection know about it.
+final class RequestSource: Sendable {
+    let address: SocketAddress
+    let isSecure: Bool
+    let isHTTP2: Bool
+    private let writtenHost: String?
+
+    /// With `isProxied`, each request needs `host`, which is then written once.
+    init(
+        _ address: SocketAddress,
+        isSecure: Bool = false,
+        isHTTP2: Bool = false,
+        isProxied: Bool = false
+    ) {
+        self.address = address
+        self.isSecure = isSecure
+        self.isHTTP2 = isHTTP2
+        writtenHost = isProxied ? Self.host(of: address) : nil
+    }
+
+    var host: String { writtenHost ?? Self.host(of: address) }
+
+    private static func host(of address: SocketAddress) -> String {
+        if case .unix = address { "" } else { address.unmapped.host }
+    }
 }
 
 /// The result of a handler.

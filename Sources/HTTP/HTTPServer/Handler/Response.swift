@@ -19,8 +19,6 @@ package struct Response: Sendable {
     ///
     /// Runs on the request's loop, or on the thread that responds after the loop has ended.
     package var whenLost: (@Sendable () -> Void)?
-    /// Whether an application has made the response, so that its `Date` and its caching stay.
-    package var isProxied: Bool = false
 
     package init(
         _ status: HTTPStatus = .ok,
@@ -54,18 +52,11 @@ package struct Response: Sendable {
         }
     }
 
-    /// Makes the complete response of an application from its head.
-    package consuming func completed(by content: [UInt8]) -> Response {
-        var whole = Response(status, fields: fields, body: content)
-        whole.isProxied = true
-        return whole
-    }
-
     /// Forbids caches to store the response, unless it has a `Cache-Control`.
     ///
     /// Otherwise caches may repeat a 204, 404 or 405 for as long as they see fit (RFC 9110 §15.1).
     mutating func forbidCaching() {
-        if !isProxied, !fields.contains(.cacheControl) { fields.append(.cacheControl, "no-store") }
+        if !fields.contains(.cacheControl) { fields.append(.cacheControl, "no-store") }
     }
 
     /// The serialized response, after `prepare()`.

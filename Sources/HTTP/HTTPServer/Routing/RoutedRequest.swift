@@ -40,13 +40,6 @@ final class RoutedRequest: Sendable {
         requestID = RequestIDGenerator.accepted(head.fields[.requestID])
         fieldChange = router.fieldChange(head.fields)
         let raw = head.path
-        if let sole = router.sole {
-            route = sole.route
-            step = .pass(sole.handler)
-            group = .open
-            (path, parameters, query) = (raw, [:], Query())
-            return
-        }
         let match = router.route(head)
         // A proxied path need not be UTF-8, because only the application decodes it.
         let isStreamed = if case .pass = match.action { true } else { false }

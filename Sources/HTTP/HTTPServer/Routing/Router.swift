@@ -12,7 +12,7 @@ package struct Router: Sendable {
     private var patterns: [(pattern: PathPattern, route: Route)] = []
     private var byHost: (match: HostMatch, route: Route)?
     /// See `onEverything`.
-    private(set) var sole: (route: Int, handler: StreamedHandler)?
+    private(set) var sole: SoleHandler?
 
     /// The patterns, by the numbers under which their requests are counted.
     private(set) var routeNames = ["unmatched", "malformed"]
@@ -104,7 +104,7 @@ package struct Router: Sendable {
     /// Their targets are not decoded. The handler refuses new requests itself, so `admission` is
     /// asked only about open ones, with their percent-encoded path.
     package mutating func onEverything(_ name: String, _ handler: @escaping StreamedHandler) {
-        sole = (number(of: name), handler)
+        sole = SoleHandler(route: number(of: name), handler)
     }
 
     private mutating func change(_ pattern: String, _ change: (inout Route) -> Void) {
@@ -155,6 +155,18 @@ package struct Router: Sendable {
             methods.append(method)
         }
         return methods
+    }
+}
+
+/// The handler of `Router.onEverything`.
+final class SoleHandler: Sendable {
+    /// The index of its name in `Router.routeNames`.
+    let route: Int
+    let handler: StreamedHandler
+
+    init(route: Int, _ handler: @escaping StreamedHandler) {
+        self.route = route
+        self.handler = handler
     }
 }
 

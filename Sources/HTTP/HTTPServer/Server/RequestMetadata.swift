@@ -13,11 +13,26 @@ struct RequestMetadata {
     var log: RequestLog?
     /// `nil` for a refused connection, which has no request.
     var measured: RequestCounter.Measured?
-    /// `nil` for a refused connection, and for a malformed request.
+    /// `nil` for a refused connection, for a malformed request, and for the sole handler's.
     var request: RoutedRequest?
+    /// The head of a request to the sole handler.
+    var unrouted: RequestHead?
 
     /// See `Router.fieldChange`.
     var fieldChange: Router.FieldChange? { request?.fieldChange }
+
+    /// The response with which the present rules refuse the request; `nil` if they admit it.
+    func refusal(by router: Router, of client: SocketAddress) -> Response? {
+        guard let head = unrouted else { return request?.refusal(by: router, of: client) }
+        var info = RequestHeadInfo(
+            method: head.method,
+            path: head.path,
+            fields: head.fields,
+            group: .open
+        )
+        info.client = client
+        return router.admission(info)
+    }
 }
 
 /// Logs one request at level debug.
@@ -95,6 +110,16 @@ extension ServerLoop {
         )
     }
 
+    func begin(_ head: RequestHead, at sole: SoleHandler) -> RequestMetadata {
+        counters.requests.increment()
+        return RequestMetadata(
+            id: RequestIDGenerator.accepted(head.fields[.requestID]) ?? requestIDs.next(),
+            log: logsRequests ? RequestLog(head) : nil,
+            measured: requestCounter.begin(sole.route, head.method, at: loop.now),
+            unrouted: head
+        )
+    }
+
     func begin(refusing fault: HTTPFault, of peer: SocketAddress) -> RequestMetadata {
         counters.count { statistics in
             statistics.faults[fault.reason, default: 0] += 1
@@ -114,14 +139,28 @@ extension ServerLoop {
     func response(_ response: Response, _ metadata: RequestMetadata) -> ServerResponse {
         var fields = response.fields
         metadata.fieldChange?(&fields)
-        var complete = ServerResponse(
+        return ServerResponse(
             response.status,
             fields: fields,
             body: response.body,
             requestID: metadata.id,
             date: date
         )
-        complete.isProxied = response.isProxied
+    }
+
+    /// The same for the head of an application's response.
+    func response(_ head: ResponseHead, _ metadata: RequestMetadata) -> ServerResponse {
+        var complete = ServerResponse(
+            head.status,
+            fields: head.received,
+            requestID: metadata.id,
+            date: date
+        )
+        (complete.dropped, complete.isProxied) = (head.dropped, true)
+        if let change = metadata.fieldChange {
+            (complete.fields, complete.dropped) = (head.fields, .none)
+            change(&complete.fields)
+        }
         return complete
     }
 

@@ -127,5 +127,8 @@ extension Session {
         endExchanges()
     }
 
-    func endExchanges() { exchange?.cutOff() }
+    func endExchanges() {
+        exchange?.deadline = nil
+        listener?.clientIsOverdue()
+    }
 }

@@ -2,6 +2,7 @@
 
 import Determinism
 import HTTP1
+import HTTP2
 import Logging
 import Reactor
 import TLS
@@ -34,7 +35,10 @@ final class ServerLoop {
 
     let mailbox: ServerMailbox
     var waitCounts: WaitCounts { mailbox.waitCounts }
-    let actions = ActionQueue()
+    /// `nil` if requests are routed.
+    let sole: SoleHandler?
+    /// The storage for the events of one connection with HTTP/2 after the other.
+    var events: [HTTP2Connection.Event] = []
     /// Sessions with a parked request or a stream, by topic.
     var waiting: [TopicWaiters] = []
     var round = WakeQueue()
@@ -70,6 +74,7 @@ final class ServerLoop {
         self.context = context
         self.mailbox = mailbox
         counters = context.counters
+        sole = context.router.sole
         admissionVersion = context.router.admissionVersion
         requestCounter = RequestCounter(routes: context.router.routeNames.count)
         limits = context.limits
@@ -85,8 +90,7 @@ final class ServerLoop {
 
     /// Routes a head that is not among the recent ones.
     func dispatch(_ head: RequestHead, from socket: ClientSocket) -> RoutedRequest {
-        // Visitors do not repeat their heads, so the search would only cost time.
-        guard socket.certificate == nil, router.sole == nil else {
+        guard socket.certificate == nil else {
             return RoutedRequest(head, router: router, clientNames: socket.certificate?.names ?? [])
         }
         // Read first: if the rules change during admission, the head is admitted again next time.
@@ -98,7 +102,7 @@ final class ServerLoop {
 
     /// The request whose head is at the start of `bytes`, if it is among the recent ones.
     func recentHead(of bytes: UnsafeRawBufferPointer) -> RoutedRequest? {
-        recentHeads.first(of: bytes, admissionVersion: admissionVersion())
+        sole == nil ? recentHeads.first(of: bytes, admissionVersion: admissionVersion()) : nil
     }
 
     /// Whether each request is logged; the log level is read once per turn.

@@ -29,7 +29,8 @@ extension Session {
             case .parked, .held: checkParked(last: true)
             }
         }
-        exchange?.checkDeadline(at: now)
+        let (now, awaitsContent): (Instant, Bool) = (now, connection.isPieceAwaited)
+        if exchange?.isOverdue(at: now, awaitsContent: awaitsContent) == true { endExchanges() }
         endTurn()
     }
 }

@@ -19,7 +19,7 @@ extension Session {
 
     /// Whether the handler gets the rest of a body that its client has sent before it left.
     var finishesBody: Bool {
-        exchange?.listener?.outlivesClient == true && connection.isTakingPieces
+        exchange?.listener.outlivesClient == true && connection.isTakingPieces
             && !connection.isUpgraded
     }
 

@@ -98,8 +98,8 @@ extension Session {
     /// Only a parked request gets the refusal. Any other has begun its response or its work, and a
     /// refusal would claim that nothing was done. So its connection closes.
     func endRefusedRequest() {
-        let request = pending?.metadata.request ?? stream?.request ?? exchange?.metadata.request
-        guard !isClosed, let refusal = request?.refusal(by: server.router, of: socket.peer) else {
+        let metadata: RequestMetadata? = pending?.metadata ?? stream?.metadata ?? exchangeMetadata
+        guard !isClosed, let refusal = metadata?.refusal(by: server.router, of: socket.peer) else {
             return
         }
         guard let pending, pending.topic != nil else { return close(.excluded) }
@@ -158,12 +158,12 @@ struct SessionID: Hashable, Sendable {
 /// The stream that a session is sending; an object, so that other sessions keep no room for one.
 final class ActiveStream {
     var response: ResponseStream
-    /// The request that the stream answers.
-    let request: RoutedRequest?
+    /// That of the request which the stream answers.
+    let metadata: RequestMetadata
 
-    init(_ response: ResponseStream, to request: RoutedRequest?) {
+    init(_ response: ResponseStream, _ metadata: RequestMetadata) {
         self.response = response
-        self.request = request
+        self.metadata = metadata
     }
 }
 
@@ -186,7 +186,7 @@ extension Session {
         let effect = connection.stream(serverResponse(head, metadata), at: now)
         guard connection.isStreaming else { return effect }
         if stream.hasEnd { resetIfKilled() }
-        self.stream = ActiveStream(stream, to: metadata.request)
+        self.stream = ActiveStream(stream, metadata)
         server.wait(self, on: stream.topic, isStream: true)
         return effect
     }
@@ -219,7 +219,8 @@ extension Session {
     private func produce(_ occasion: ResponseStream.Occasion) -> Bool {
         server.content.removeAll(keepingCapacity: true)
         let step = stream?.response.next(&server.content, occasion) ?? .wait
-        connection.send(server.content[...], at: now)
+        let content: [UInt8] = server.content
+        connection.send(content.span, at: now)
         if step == .end { _ = endStream() }
         return step == .more
     }

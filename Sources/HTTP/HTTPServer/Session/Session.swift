@@ -30,7 +30,10 @@ final class Session: ServedConnection, DeadlineHandler {
     // At most one of the next three, which belong to the current request, is set.
     private(set) var pending: PendingReply?
     var stream: ActiveStream?
-    var exchange: ActiveExchange? { didSet { oldValue?.detach() } }
+    var exchange: StreamedRequest?
+    /// Set together with `exchange`.
+    var exchangeMetadata: RequestMetadata?
+    private var knownSource: RequestSource?
     /// `Response.whenLost` of the responses that the client may not have yet.
     var undelivered: [@Sendable () -> Void] = []
     // The flags stand together: between other properties, each would take eight bytes.
@@ -41,6 +44,9 @@ final class Session: ServedConnection, DeadlineHandler {
     /// Whether the limit that closes the connection has been counted.
     var isEndCounted = false
     private(set) var isClosed = false
+    /// Whether a call of the listener waits for `flush`, and whether that follows in this turn.
+    var isChanged: Bool = false
+    var isScheduled: Bool = false
 
     init(_ socket: ClientSocket, server: ServerLoop) {
         self.socket = socket
@@ -113,7 +119,7 @@ final class Session: ServedConnection, DeadlineHandler {
     private func read(untilEnd: Bool) {
         let buffer = server.readBuffer
         do throws(Errno) {
-            if let exchange, try takeBody(of: exchange) {
+            if exchange != nil, try takeBody() {
                 socket.mayHaveLeft = true
                 connection.borrow(from: &server.buffers)
                 pump(.wait)
@@ -234,9 +240,10 @@ final class Session: ServedConnection, DeadlineHandler {
             case .wait:
                 return
             case .decide(let head):
-                effect = decide(dispatch(head, known))
+                effect = server.sole.map { pass(head, to: $0) } ?? decide(dispatch(head, known))
             case .answer(let head, let body):
-                effect = handle(dispatch(head, known), body)
+                effect =
+                    server.sole.map { pass(head, to: $0) } ?? handle(dispatch(head, known), body)
             case .refuse(let fault):
                 effect = refuse(fault)
             }
@@ -293,22 +300,37 @@ final class Session: ServedConnection, DeadlineHandler {
             server.lookAgain(at: self)
             return .wait
         case .pass(let handler):
-            let request = request(dispatch, [], metadata)
-            let exchange = StreamedExchange(
-                server: server.mailbox,
-                session: id,
-                request: requestNumber
-            )
-            return begin(handler(request, exchange), metadata)
+            return begin(handler(request(dispatch, [], metadata), remote), metadata)
         }
     }
 
-    private func request(
-        _ dispatch: RoutedRequest,
-        _ body: [UInt8],
-        _ metadata: RequestMetadata
-    ) -> Request {
-        Request(dispatch, body: body, id: metadata.id, from: socket.peer, isSecure: socket.isSecure)
+    private func pass(_ head: RequestHead, to sole: SoleHandler) -> ServerEffect {
+        connection.proceedInPieces(at: now)
+        requestNumber += 1
+        let metadata: RequestMetadata = server.begin(head, at: sole)
+        let request = Request(head, nil, body: [], id: metadata.id, from: source)
+        return begin(sole.handler(request, remote), metadata)
+    }
+
+    private func request(_ dispatch: RoutedRequest, _ body: [UInt8], _ metadata: RequestMetadata)
+        -> Request
+    {
+        Request(dispatch.head, dispatch, body: body, id: metadata.id, from: source)
+    }
+
+    private var remote: RemoteClient {
+        RemoteClient(server: server.mailbox, session: id, request: requestNumber)
+    }
+
+    private var source: RequestSource {
+        if let knownSource { return knownSource }
+        let source = RequestSource(
+            socket.peer,
+            isSecure: socket.isSecure,
+            isProxied: server.sole != nil
+        )
+        knownSource = source
+        return source
     }
 
     private func begin(_ dispatch: RoutedRequest) -> RequestMetadata {

@@ -11,8 +11,8 @@ protocol ServedConnection: ReadinessHandler {
     /// Whether the connection has not had a request.
     var isNew: Bool { get }
 
-    /// Carries out what the handler of request `number` asks for, unless that request has ended.
-    func perform(_ number: UInt64, _ actions: [StreamedExchange.Action])
+    /// The client of request `number`, unless that request has ended.
+    func client(of number: UInt64) -> (any Client)?
     /// Judges the open requests again, because the rules of admission have changed.
     func readmit()
     /// Has the client open another connection for its further requests.

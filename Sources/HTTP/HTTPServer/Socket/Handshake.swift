@@ -99,7 +99,7 @@ final class Handshake: ServedConnection, DeadlineHandler {
 
     var isNew: Bool { true }
 
-    func perform(_ number: UInt64, _ actions: [StreamedExchange.Action]) {}
+    func client(of number: UInt64) -> (any Client)? { nil }
     func readmit() {}
     func closeAfterResponse() {}
     func finish(mayBegin: Bool) { if !mayBegin { close(.stopped) } }

@@ -102,7 +102,7 @@ private final class ReplyCollector: Sendable {
             case .failed(.unreachable(let reason)): return .failure(failure(reason))
             case .failed(.connectTimeout): return .failure(failure("it accepts no connection"))
             case .failed: return .failure(failure("it gives no complete response"))
-            case .unfinishedHead, .interim, .passed, .taken: break
+            case .interim, .taken: break
             }
             return nil
         }

@@ -6,26 +6,31 @@ import HTTPServer
 import Reactor
 
 /// Stands between a visitor and a request, and compresses the application's response.
-final class GzipResponse: StreamedListener, StreamedClient {
+final class GzipResponse: ClientListener, ClientWrapper {
+    private enum Ending {
+        case whole(trailers: HeaderFields)
+        case broken
+    }
+
     /// Bytes that are compressed in one step, in about a millisecond.
     fileprivate static let stepBytes: Int = 32 << 10
 
     private let wish: GzipWish
     private let isHead: Bool
-    private let request: any StreamedListener
-    private var client: (any StreamedClient)?
+    private let request: any ClientListener
+    var client: (any Client)?
     /// `nil` unless content is being compressed.
     private var encoder: GzipQueue.Encoder?
     /// The content that waits for its step, and its end.
     private var backlog: Deque<ArraySlice<UInt8>> = []
-    private var ending: StreamedExchange.Action?
+    private var ending: Ending?
     /// For each step whose output the client has not taken: its bytes after and before.
     private var untaken: Deque<(compressed: Int, plain: Int)> = []
     fileprivate var isQueued: Bool = false
     let loop: EventLoop
 
     /// Call this on the loop of the request.
-    init(to visitor: Request, of request: any StreamedListener) {
+    init(to visitor: Request, of request: any ClientListener) {
         guard let loop = EventLoop.current else { preconditionFailure("a request outside a loop") }
         self.loop = loop
         wish = GzipWish(visitor.fields)
@@ -36,25 +41,22 @@ final class GzipResponse: StreamedListener, StreamedClient {
     // MARK: Towards the request
 
     var outlivesClient: Bool { request.outlivesClient }
-    /// No content passes within the kernel, in either direction.
-    var directSocket: Int32? { nil }
 
-    func passed(_ count: Int) { request.passed(count) }
-
-    func begin(with client: any StreamedClient) {
+    func begin(with client: any Client) {
         self.client = client
         request.begin(with: self)
     }
 
-    func receive(_ event: StreamedEvent) {
-        switch event {
-        case .taken(let count) where !untaken.isEmpty: return note(taken: count)
-        case .left:
-            encoder = nil
-            backlog = []
-        default: break
-        }
-        request.receive(event)
+    func clientSent(_ content: [UInt8]) { request.clientSent(content) }
+    func clientEnded(trailers: HeaderFields) { request.clientEnded(trailers: trailers) }
+    func clientTook(_ count: Int) {
+        untaken.isEmpty ? request.clientTook(count) : note(taken: count)
+    }
+    func clientIsOverdue() { request.clientIsOverdue() }
+
+    func clientLeft(_ departure: ClientDeparture) {
+        (client, encoder, backlog) = (nil, nil, [])
+        request.clientLeft(departure)
     }
 
     /// Reports the plain bytes of each step that has left, so that more may come.
@@ -66,47 +68,53 @@ final class GzipResponse: StreamedListener, StreamedClient {
             plain += untaken.removeFirst().plain
         }
         if !untaken.isEmpty { untaken[0].compressed -= rest }
-        if plain > 0 { request.receive(.taken(plain)) }
+        if plain > 0 { request.clientTook(plain) }
     }
 
     // MARK: Towards the visitor
 
-    var departure: ClientEnd? { client?.departure }
+    /// No content passes within the kernel, in either direction.
     var takesDirectContent: Bool { false }
+    var directSocket: Int32? { nil }
 
-    func flush() { client?.flush() }
-
-    func perform(_ action: StreamedExchange.Action) {
-        switch action {
-        case .respond(var response) where response.isProxied:
-            guard prepare(&response, length: response.body.count), let encoder = encoder.take()
-            else {
-                return client?.perform(.respond(response)) ?? ()
-            }
-            client?.perform(
-                .respond(response.completed(by: encoder.gzip.compress(response.body[...], .finish)))
-            )
-        case .begin(var head, let length):
-            let isCompressed: Bool = prepare(&head, length: length)
-            client?.perform(.begin(head, length: isCompressed ? nil : length))
-        case .write(let content) where encoder != nil:
-            backlog.append(content)
-            GzipQueue.of(loop).add(self)
-        case .end(var trailers) where encoder != nil:
-            for name in GzipWish.ofPlainContent { trailers.remove(name) }
-            ending = .end(trailers: trailers)
-            GzipQueue.of(loop).add(self)
-        case .fail where encoder != nil:
-            ending = action
-            GzipQueue.of(loop).add(self)
-        default: client?.perform(action)
+    func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
+        var head: ResponseHead = head
+        guard prepare(&head, length: content.count), let encoder = encoder.take() else {
+            return takeClient()?.respond(head, content: content) ?? ()
         }
+        let compressed: [UInt8] = encoder.gzip.compress(Array(content)[...], .finish)
+        takeClient()?.respond(head, content: compressed.span)
     }
 
-    private func prepare(_ response: inout Response, length: Int?) -> Bool {
-        var fields: HeaderFields = response.fields
-        defer { response.fields = fields }
-        return wish.apply(to: &fields, response.status, length: length) {
+    func begin(_ head: ResponseHead) -> Bool {
+        var head: ResponseHead = head
+        if prepare(&head, length: head.length) { head.length = nil }
+        return passOn(head)
+    }
+
+    func write(_ content: borrowing Span<UInt8>) {
+        guard encoder != nil else { return client?.write(content) ?? () }
+        backlog.append(Array(content)[...])
+        GzipQueue.of(loop).add(self)
+    }
+
+    func end(trailers: HeaderFields) {
+        guard encoder != nil else { return takeClient()?.end(trailers: trailers) ?? () }
+        var kept: HeaderFields = trailers
+        for name in GzipWish.ofPlainContent { kept.remove(name) }
+        ending = .whole(trailers: kept)
+        GzipQueue.of(loop).add(self)
+    }
+
+    func fail() {
+        guard encoder != nil else { return takeClient()?.fail() ?? () }
+        ending = .broken
+        GzipQueue.of(loop).add(self)
+    }
+
+    private func prepare(_ head: inout ResponseHead, length: Int?) -> Bool {
+        let status: HTTPStatus = head.status
+        return wish.apply(to: &head.fields, status, length: length) {
             if !isHead { encoder = GzipQueue.of(loop).makeEncoder() }
             return isHead || encoder != nil
         }
@@ -124,16 +132,16 @@ final class GzipResponse: StreamedListener, StreamedClient {
             if count < piece.count { backlog.prepend(piece.dropFirst(count)) }
         }
         // Without gzip's trailer, the client sees that a response has broken off.
-        let isWhole: Bool = if case .end = ending { true } else { false }
+        let isWhole: Bool = if case .whole = ending { true } else { false }
         let output = gzip.compress(
             content[...],
             !backlog.isEmpty ? .none : isWhole ? .finish : .sync
         )
         untaken.append((output.count, content.count))
-        if output.isEmpty { note(taken: 0) } else { client?.perform(.write(output[...])) }
+        if output.isEmpty { note(taken: 0) } else { client?.write(output.span) }
         guard backlog.isEmpty, let ending else { return !backlog.isEmpty }
         encoder = nil
-        client?.perform(ending)
+        if case .whole(let trailers) = ending { end(trailers: trailers) } else { fail() }
         return false
     }
 }

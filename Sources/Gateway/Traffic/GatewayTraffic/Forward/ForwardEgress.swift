@@ -13,7 +13,7 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
     private let handle: ForwardHandle
     private let call: CallHandle
     private let connections: ForwardedConnections
-    private var address: LoopAddress?
+    private var caller: String = ""
     /// Held until the end, so that a drain waits for the connection.
     private var request: Application.OpenRequest?
     private var permit: StreamLimit.Permit?
@@ -37,22 +37,24 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
     /// `target` is `nil` for a malformed call.
     func start(for caller: String, to target: ServiceCall.Target?, _ forwarder: Forwarder) {
         connections.add(self, as: handle)
-        let address: LoopAddress = loop.admit(self)
-        self.address = address
+        self.caller = caller
+        forwarder.traffic.loops.add(loop)
         do throws(ProxyRefusal) {
             guard let target else { throw ProxyRefusal(.invalidRequest, "The call is malformed.") }
             let request: Application.OpenRequest = try forwarder.services.admit(
                 caller,
                 to: target,
-                speaksHTTP: false,
-                noticesTo: address
+                speaksHTTP: false
             )
             let application: Application = request.application
             if !application.exceedsConnections { permit = application.streams.admit() }
             guard permit != nil else {
                 throw ProxyRefusal(.overloaded, "It has too many connections.")
             }
-            request.becomeStream()
+            application.noteStream()
+            if application.isDraining {
+                handle.post { ($0 as? ForwardEgress)?.receive(.drainBegan) }
+            }
             self.request = consume request
             forwarder.counts.forwardsServed.increment()
             call.perform(.share(target.service.text))
@@ -69,7 +71,7 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
         closeSocket()
         guard let backend = request?.application.backend else { return }
         guard !addresses.isEmpty else {
-            request?.failed(last)
+            request?.application.failed(last)
             backend.upstream?.resolveAgain()
             let code: ProxyRefusal.Code = last == .overloaded ? .overloaded : .unreachable
             ConnectReply.refused(ProxyRefusal(code, last.sentence)).send(by: call)
@@ -91,7 +93,7 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
     }
 
     func ready(_ readiness: Readiness) {
-        guard let pump, let caller = request?.caller else { return }
+        guard let pump, request != nil else { return }
         guard member == nil else { return pump.ready(readiness) }
         if let error = pump.connectError() { return connect(after: .unreachable("\(error)")) }
         timer.take().map(loop.cancel)
@@ -107,6 +109,10 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
         // The caller sends nothing before the reply.
         guard member != nil else { return cancel() }
         pump?.receive(event)
+    }
+
+    func use(of application: Application) -> Application.Use? {
+        request?.application === application ? Application.Use(caller: caller, isStream: true) : nil
     }
 
     func receive(_ notice: Application.Notice) {
@@ -125,7 +131,6 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
         closeSocket()
         request = nil
         permit = nil
-        address.take().map(loop.dismiss)
     }
 
     private func closeSocket() {

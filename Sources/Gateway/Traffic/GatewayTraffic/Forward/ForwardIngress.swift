@@ -31,7 +31,6 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
     private var history = AttemptHistory(.other, target: "")
     private var current: (attempt: ServiceRoute.Attempt, call: CallHandle)?
     private let route: ServiceRoute
-    private var address: LoopAddress?
     private var permit: StreamLimit.Permit?
     private(set) var pump: StreamPump?
     /// The other end, if the instance is on this host.
@@ -64,7 +63,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         connections.add(self, as: handle)
         forwarder.counts.forwards.increment()
         pump = try? StreamPump(socket, facesClient: true, on: loop, for: self)
-        address = loop.admit(self)
+        traffic.loops.add(loop)
         permit = route.streams.admit()
         guard pump != nil, permit != nil else {
             return refuse(.tooManyStreams(to: forward.service.text))
@@ -80,9 +79,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         do throws(Problem) {
             let service: Service = try catalog.service(forward.service)
             let all: Candidates = service[isTCP: true]
-            if let address,
-                let first = traffic.begin(on: route, among: all, key: key, watcher: address)
-            {
+            if let first = traffic.begin(on: route, among: all, key: key) {
                 return call(first)
             }
             let hasTCP: Bool = service.instances.contains { $0.offer.scheme == .tcp }
@@ -120,7 +117,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
             attempt, isLocal ? connectHere(attempt, listener) : callMember(attempt, listener)
         )
         timer = loop.schedule(at: loop.now + Self.attemptTime) { [self] in
-            interrupt(attempt.number, after: .timedOut, isCertain: true)
+            interrupt(after: .timedOut, isCertain: true)
         }
     }
 
@@ -151,24 +148,23 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         return .direct(to: egress.listener)
     }
 
+    var awaitedAttempt: ServiceRoute.Attempt? { member == nil ? current?.attempt : nil }
+
     /// Leaves a member that hangs; without another instance, only if `isCertain`.
-    func interrupt(_ number: UInt64, after _: AttemptFailure, isCertain: Bool) {
-        guard member == nil, let attempt = current?.attempt, attempt.number == number else {
-            return
-        }
+    func interrupt(after _: AttemptFailure, isCertain: Bool) {
+        guard let attempt = awaitedAttempt else { return }
         let problem: Problem = .proxy(CallFailure.unreachable, attempt.member, isIdempotent: true)
         if !move(after: problem), isCertain { refuse(problem) }
     }
 
     /// Calls another instance; returns whether there is one.
     private func move(after problem: Problem) -> Bool {
-        guard let former = current?.attempt, let address,
+        guard let former = current?.attempt,
             let next = traffic.retry(
                 former,
                 key: key,
                 after: .notReached,
                 &history,
-                watcher: address,
                 isTCP: true
             )
         else { return false }
@@ -211,12 +207,15 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         searchLater()
     }
 
-    private func connected(_ attempt: ServiceRoute.Attempt, _ call: CallHandle) {
+    private func connected(_ awaited: ServiceRoute.Attempt, _ call: CallHandle) {
+        var answered: ServiceRoute.Attempt = awaited
+        answered.responded(to: history.target, status: 200, at: MonotonicClock.now)
+        let attempt: ServiceRoute.Attempt = answered
+        current = (attempt, call)
         timer.take().map(loop.cancel)
         member = attempt.member
         if let other = localEnd?.pump { pump?.pair(with: other) }
         connections.watch(attempt.member)
-        route.responded(attempt, to: history.target, status: 200)
         record.respond(attemptedAt: attempt.start, isStream: true, forwarder.monitor)
         var reader = PostgresCancelReader()
         pump?.observer = { [weak self] bytes in
@@ -279,7 +278,6 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         record.bytesIn = pump?.bytesRead ?? 0
         record.bytesOut = pump?.bytesWritten ?? 0
         pump.take()?.stop()
-        address.take().map(loop.dismiss)
         forwarder.monitor.note(record)
     }
 }

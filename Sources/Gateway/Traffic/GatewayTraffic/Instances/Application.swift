@@ -25,28 +25,11 @@ final class Application: Sendable {
         case denied
     }
 
-    private struct User: Sendable {
-        let member: String
-        let address: LoopAddress
-
-        func tell(_ notice: Notice) {
-            address.post { ($0 as? any ApplicationUser)?.receive(notice) }
-        }
-    }
-
-    private struct State: Sendable {
-        var users = Slots<User>()
-        /// The users whose response has no end of its own, by their slot.
-        var streams: [Int: User] = [:]
-        var lastResponse: Instant = MonotonicClock.now
-        var isDraining: Bool = false
-        var streamsEnd: Instant?
-
-        var open: Int { users.count }
-
-        mutating func endStreams() {
-            for user in exchange(&streams, with: [:]).values { user.tell(.streamsEnd) }
-        }
+    /// One open request or connection, as a search of the loops finds it.
+    struct Use: Sendable {
+        let caller: String
+        /// Whether the response has no end of its own, so that a drain may end it.
+        let isStream: Bool
     }
 
     let backend: ProxyBackend
@@ -56,7 +39,11 @@ final class Application: Sendable {
     let streams: StreamLimit.Share
     private let connectionLimit: Int
     private let report: @Sendable (Application, Event) -> Void
-    private let state = Mutex(State())
+    private let openCount = Atomic<Int>(0)
+    /// In the nanoseconds of an `Instant`.
+    private let lastResponse = Atomic<Int64>(MonotonicClock.now.nanoseconds)
+    private let draining = Atomic<Bool>(false)
+    private let streamsEnd = Mutex<Instant?>(nil)
     private let stopping = Atomic<Bool>(false)
 
     init(
@@ -72,14 +59,14 @@ final class Application: Sendable {
         connectionLimit = definition.connections ?? .max
     }
 
-    var open: Int { state.withLock { $0.open } }
+    var open: Int { openCount.load(ordering: .sequentiallyConsistent) }
+    var isDraining: Bool { draining.load(ordering: .sequentiallyConsistent) }
     var exceedsConnections: Bool { open > connectionLimit }
 
     /// Whether open requests may explain a check that times out.
     var isBusy: Bool {
-        state.withLock {
-            $0.open > 0 && MonotonicClock.now - $0.lastResponse < backend.settings.timeout
-        }
+        let last = Instant(nanoseconds: lastResponse.load(ordering: .relaxed))
+        return open > 0 && MonotonicClock.now - last < backend.settings.timeout
     }
 
     /// Whether the owner of the program stops it, without waiting for the open requests.
@@ -88,80 +75,62 @@ final class Application: Sendable {
     func noteStopping() { stopping.store(true, ordering: .releasing) }
 
     /// Notes a response, to a request or to a check.
-    func responded() { state.withLock { $0.lastResponse = MonotonicClock.now } }
+    func responded(at now: Instant) { lastResponse.store(now.nanoseconds, ordering: .relaxed) }
+
+    func failed(_ error: UpstreamError) { if error.isRefusal { report(self, .refused(error)) } }
 
     /// Says whether a drain waits for the last request, and when streams are ended for that.
-    func setDraining(_ isDraining: Bool, streamsEnd: Instant?) {
-        let former: Instant? = state.withLock { state in
-            if !exchange(&state.isDraining, with: isDraining), isDraining {
-                for user in state.streams.values { user.tell(.drainBegan) }
-            }
-            return exchange(&state.streamsEnd, with: streamsEnd)
+    func setDraining(_ isDraining: Bool, streamsEnd time: Instant?) {
+        if !draining.exchange(isDraining, ordering: .sequentiallyConsistent), isDraining {
+            tell(.drainBegan) { $0.isStream }
         }
-        if let streamsEnd, streamsEnd != former { endStreams(at: streamsEnd) }
+        let former: Instant? = streamsEnd.withLock { exchange(&$0, with: time) }
+        if let time, time != former { endStreams(at: time) }
+    }
+
+    /// Notes a new stream, which a drain that has ended the others must end too.
+    func noteStream() {
+        if let time = streamsEnd.withLock({ $0 }), time <= MonotonicClock.now { endStreams() }
     }
 
     private func endStreams(at time: Instant) {
         backend.upstream?.thread.after(max(.zero, time - MonotonicClock.now)) { [weak self] in
-            self?.state.withLock { if $0.streamsEnd == time { $0.endStreams() } }
+            if self?.streamsEnd.withLock({ $0 }) == time { self?.endStreams() }
         }
     }
 
-    func endStreams() { state.withLock { $0.endStreams() } }
+    func endStreams() { tell(.streamsEnd) { $0.isStream } }
 
     /// Cuts off the requests of members that have lost their right.
-    func endRequests(unless isAllowed: (_ member: String) -> Bool) {
-        for (member, users) in Dictionary(grouping: state.withLock { $0.users.all }, by: \.member)
-        where !isAllowed(member) {
-            for user in users { user.tell(.denied) }
-        }
+    func endRequests(unless isAllowed: @escaping @Sendable (_ member: String) -> Bool) {
+        tell(.denied) { !isAllowed($0.caller) }
     }
 
-    /// Stands for a request to the application, which is open for as long as this exists.
+    private func tell(_ notice: Notice, if concerns: @escaping @Sendable (Use) -> Bool) {
+        if open > 0 { backend.loops.tell(notice, at: self, if: concerns) }
+    }
+
+    /// Counts a request to the application as open, for as long as this exists.
     struct OpenRequest: ~Copyable, Sendable {
         let application: Application
-        let caller: String
 
-        private let slot: Int
-
-        /// `address` is that of an `ApplicationUser`.
-        init(of caller: String, at application: Application, noticesTo address: LoopAddress) {
-            self.caller = caller
+        init(at application: Application) {
             self.application = application
-            slot = application.state.withLock {
-                $0.users.insert(User(member: caller, address: address))
-            }
+            application.openCount.add(1, ordering: .sequentiallyConsistent)
         }
 
         deinit {
-            let isDrained: Bool = application.state.withLock { state in
-                state.users.remove(at: slot)
-                if !state.streams.isEmpty { state.streams[slot] = nil }
-                return state.open == 0 && state.isDraining
-            }
-            if isDrained { application.report(application, .drained) }
-        }
-
-        func responded() { application.responded() }
-
-        /// Notes that the response has no end of its own, so that a drain may end it.
-        func becomeStream() {
-            let time: Instant? = application.state.withLock { state in
-                state.streams[slot] = state.users[slot]
-                if state.isDraining { state.users[slot]?.tell(.drainBegan) }
-                return state.streamsEnd
-            }
-            if let time { application.endStreams(at: time) }
-        }
-
-        func failed(_ error: UpstreamError) {
-            if error.isRefusal { application.report(application, .refused(error)) }
+            let left: Int = application.openCount.subtract(1, ordering: .sequentiallyConsistent)
+                .newValue
+            if left == 0, application.isDraining { application.report(application, .drained) }
         }
     }
 }
 
-/// The object on a loop that has an `Application.OpenRequest`.
+/// An object on a loop that may have an `Application.OpenRequest`.
 protocol ApplicationUser: AnyObject {
+    /// `nil` unless it has one at this application.
+    func use(of application: Application) -> Application.Use?
     func receive(_ notice: Application.Notice)
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ServiceRouting
+import Synchronization
 
 /// Chooses among this node's instances of one service, as they were at one moment.
 struct InstanceChoice: Sendable {
@@ -62,5 +63,37 @@ struct InstanceChoice: Sendable {
             ticket -= entry.weight(if: state, speaksHTTP: speaksHTTP)
             return ticket < 0
         }?.application
+    }
+}
+
+/// Lets this node's own requests go to an instance's application without a search and a lock.
+///
+/// Each `RouteInstance` keeps its entry, which holds until the instances or the rules change.
+final class AdmissionCache: Sendable {
+    struct Entry: Sendable {
+        fileprivate let application: Application
+        fileprivate let version: UInt64
+    }
+
+    private let version = Atomic<UInt64>(0)
+
+    /// Call this before a change looks at the open requests.
+    func invalidate() { version.add(1, ordering: .sequentiallyConsistent) }
+
+    /// Call this under the lock of the changes.
+    func entry(for application: Application) -> Entry {
+        Entry(application: application, version: version.load(ordering: .sequentiallyConsistent))
+    }
+
+    func request(at instance: RouteInstance) -> Application.OpenRequest? {
+        guard let entry = instance.admission.withLock({ $0 }), holds(entry) else { return nil }
+        // Counted first: a change either sees the request, or the request sees the change.
+        let request = Application.OpenRequest(at: entry.application)
+        guard holds(entry) else { return nil }
+        return request
+    }
+
+    private func holds(_ entry: Entry) -> Bool {
+        entry.version == version.load(ordering: .sequentiallyConsistent)
     }
 }

@@ -38,7 +38,7 @@ struct InstanceTarget: Sendable {
         self.result = result
         switch result {
         case .passed:
-            application.responded()
+            application.responded(at: now)
             health.add(nil)
         case _ where health.state == .starting && now < startupEnd: break
         case .turnedAway: health.add(.refused, wasConnected: true)

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import GatewayCluster
 import GatewayRequests
+import Memberlist
 import Reactor
 import ServiceRouting
 
@@ -117,6 +119,21 @@ struct LocalInstance: Sendable {
     private mutating func retire(_ application: Application, streamsEnd: Instant?) {
         application.setDraining(true, streamsEnd: streamsEnd)
         former.append(application)
+    }
+
+    /// Resets the connections to a server that its check rejects, such as a demoted primary.
+    ///
+    /// Without another instance they stay, because the fault may lie with the check.
+    func moveConnections(among roster: Roster) {
+        guard !serving.definition.speaksHTTP, serving.health.state == .failing(.command),
+            let all = roster.servicesSoFar[name.service]?.instances
+        else { return }
+        // The list may still have this instance as healthy.
+        let others: [ServiceInstance] = all.filter {
+            $0.member.name != roster.localName || ($0.offer.id ?? .standard) != name.id
+        }
+        guard others.contains(where: { $0.health == .healthy }) else { return }
+        serving.application.endRequests { _ in false }
     }
 
     /// Brings the announced state and the applications up to date.

@@ -16,12 +16,6 @@ import Synchronization
 package final class LocalServices: NodeFeature {
     typealias Condition = @Sendable (InstanceTable) -> Bool
 
-    /// The application that this node's own requests to an instance get, until the next change.
-    struct KnownAdmission: Sendable {
-        fileprivate let application: Application
-        fileprivate let version: UInt64
-    }
-
     private struct State: Sendable {
         /// `nil` until the first settings have come.
         var settings: ServiceSettings?
@@ -53,8 +47,8 @@ package final class LocalServices: NodeFeature {
     private let tagAlarm = Alarm()
     private let hasTagRules = Atomic<Bool>(false)
     private let isEnding = Atomic<Bool>(false)
-    /// Grows before each change of the instances or the rules.
-    private let version = Atomic<UInt64>(0)
+    let admissions = AdmissionCache()
+    package let loops: TrafficLoops
     private let denials = RepeatedWarning()
 
     /// With `awaitsRules`, nothing is proxied before the first settings.
@@ -68,6 +62,7 @@ package final class LocalServices: NodeFeature {
     ) {
         self.announcer = announcer
         self.proxy = proxy
+        loops = proxy?.loops ?? TrafficLoops()
         self.store = store
         self.logger = logger
         roster = access.roster
@@ -120,13 +115,11 @@ package final class LocalServices: NodeFeature {
 
     // MARK: Changes
 
-    private func beginChange() { version.add(1, ordering: .sequentiallyConsistent) }
-
     /// Applies the settings, and the first time also what the journal has.
     package func adopt(_ settings: ServiceSettings) throws(Problem) {
         guard let factory = factory(settings) else { return }
         try state.withLock { state throws(Problem) in
-            beginChange()
+            admissions.invalidate()
             var table: InstanceTable = state.table
             try table.adopt(factory)
             if state.settings == nil {
@@ -143,7 +136,7 @@ package final class LocalServices: NodeFeature {
     {
         try state.withLock { state throws(Problem) in
             guard let factory = factory(state.settings) else { throw .nodeNotReached }
-            beginChange()
+            admissions.invalidate()
             var table: InstanceTable = state.table
             try body(&table, factory)
             try commit(table, with: factory.settings, &state)
@@ -194,7 +187,7 @@ package final class LocalServices: NodeFeature {
                 if instance.state == former {
                     state.table.touch(instance)
                 } else {
-                    beginChange()
+                    admissions.invalidate()
                     state.table[name] = instance
                 }
             }
@@ -205,23 +198,7 @@ package final class LocalServices: NodeFeature {
             return true
         }
         if isNews { advance() }
-        if case .failed(.command, _) = result { moveConnections(from: name) }
-    }
-
-    /// Resets the connections to a server that its check rejects, such as a demoted primary.
-    ///
-    /// Without another instance they stay, because the fault may lie with the check.
-    private func moveConnections(from name: InstanceName) {
-        guard let target = table[name]?.serving, !target.definition.speaksHTTP,
-            target.health.state == .failing(.command),
-            let all = roster.servicesSoFar[name.service]?.instances
-        else { return }
-        // The list may still have this instance as healthy.
-        let others: [ServiceInstance] = all.filter {
-            $0.member.name != roster.localName || ($0.offer.id ?? .standard) != name.id
-        }
-        guard others.contains(where: { $0.health == .healthy }) else { return }
-        target.application.endRequests { _ in false }
+        if case .failed(.command, _) = result { table[name]?.moveConnections(among: roster) }
     }
 
     /// Advances the table on another thread, once for all news until then.
@@ -310,50 +287,33 @@ package final class LocalServices: NodeFeature {
 
     /// Ends the checks; the journal keeps what it has.
     package func stop() {
-        _ = state.withLock { state in
-            beginChange()
-            return exchange(&state, with: State())
-        }
+        _ = state.withLock { exchange(&$0, with: State()) }
+        admissions.invalidate()
     }
 
     // MARK: Requests
 
     /// Chooses the application for a member's request or connection; every route passes here.
+    ///
+    /// `instance` gets the entry for `admissions`, if the caller is this node.
     func admit(
         _ caller: String,
         to target: ServiceCall.Target,
         speaksHTTP: Bool,
-        noticesTo user: LoopAddress
-    ) throws(ProxyRefusal) -> Application.OpenRequest {
-        if let known = target.instance?.admission.withLock({ $0 }), isCurrent(known) {
-            // Counted first: a change either sees the request, or the request sees the change.
-            let request = Application.OpenRequest(
-                of: caller,
-                at: known.application,
-                noticesTo: user
-            )
-            if isCurrent(known) { return request }
-        }
+        noting instance: RouteInstance? = nil
+    )
+        throws(ProxyRefusal) -> Application.OpenRequest
+    {
         let service: ServiceName = target.service
-        var known: KnownAdmission?
-        // The request is counted under the lock, so that no drain and no new rule can miss it.
+        var entry: AdmissionCache.Entry?
         var access: ServiceAccess?
+        // The request is counted under the lock, so that no drain and no new rule can miss it.
         let request: Application.OpenRequest? = state.withLock { state in
             access = state.access
-            guard
-                let (chosen, isCertain) = state.table.application(
-                    for: service,
-                    target.id,
-                    speaksHTTP: speaksHTTP
-                )
-            else { return nil }
-            if isCertain {
-                known = KnownAdmission(
-                    application: chosen,
-                    version: version.load(ordering: .sequentiallyConsistent)
-                )
-            }
-            return Application.OpenRequest(of: caller, at: chosen, noticesTo: user)
+            let choice = state.table.application(for: service, target.id, speaksHTTP: speaksHTTP)
+            guard let (chosen, isCertain) = choice else { return nil }
+            if isCertain { entry = admissions.entry(for: chosen) }
+            return Application.OpenRequest(at: chosen)
         }
         guard let access else {
             throw ProxyRefusal(.unreachable, "It is starting; try again.")
@@ -366,12 +326,8 @@ package final class LocalServices: NodeFeature {
         if let other = access.sharedRule(against: caller, at: request.application, roster) {
             throw deny(caller, by: other, "another service at the same address")
         }
-        target.instance?.admission.withLock { [known] in $0 = known }
+        instance?.admission.withLock { [entry] in $0 = entry }
         return request
-    }
-
-    private func isCurrent(_ admission: KnownAdmission) -> Bool {
-        admission.version == version.load(ordering: .sequentiallyConsistent)
     }
 
     /// Returns those of each service's callers that the rules would refuse.
@@ -403,7 +359,7 @@ package final class LocalServices: NodeFeature {
     package func membersChanged() {
         if isEnding.load(ordering: .relaxed) { advance() }
         guard hasTagRules.load(ordering: .relaxed) else { return }
-        beginChange()
+        admissions.invalidate()
         tagAlarm.set(to: MonotonicClock.now + .milliseconds(250)) { [weak self] in
             guard let self else { return }
             state.withLock { endDeniedRequests($0) }

@@ -16,8 +16,6 @@ struct ServiceCall {
 
         let service: ServiceName
         let id: InstanceID?
-        /// `nil` unless the caller is this node, whose route has chosen the instance.
-        var instance: RouteInstance?
     }
 
     let target: Target
@@ -78,14 +76,27 @@ extension LocalServices: Applications {
         )
     }
 
-    func admit(_ caller: String, to target: ServiceCall.Target, noticesTo user: LoopAddress)
-        throws(ProxyRefusal) -> Admission
+    func use(_ target: ServiceCall.Target, for caller: String) throws(ProxyRefusal)
+        -> ApplicationUse
     {
         do {
-            return Admission(try admit(caller, to: target, speaksHTTP: true, noticesTo: user))
+            return ApplicationUse(try admit(caller, to: target, speaksHTTP: true), for: caller)
         } catch {
             guard error.code == .noUpstream, let proxy else { throw error }
-            return proxy.admit(caller, to: target, noticesTo: user)
+            return proxy.use(target, for: caller)
         }
+    }
+
+    /// The same for a request of this node, at the instance that its route has chosen.
+    func use(_ instance: RouteInstance) throws(ProxyRefusal) -> ApplicationUse {
+        let caller: String = instance.key.member
+        if let request = admissions.request(at: instance) {
+            return ApplicationUse(request, for: caller)
+        }
+        let target = ServiceCall.Target(service: instance.series.key.service, id: instance.key.id)
+        return ApplicationUse(
+            try admit(caller, to: target, speaksHTTP: true, noting: instance),
+            for: caller
+        )
     }
 }

@@ -52,6 +52,7 @@ package final class ProxyBackend: Sendable {
 
     package let counts: ProxyCounts
     package let streams: StreamLimit
+    let loops: TrafficLoops
 
     /// `name` is this node's.
     package init(_ settings: ProxySettings, of name: String) {
@@ -60,6 +61,7 @@ package final class ProxyBackend: Sendable {
         via = "1.1 \(ViaName.token(of: name))"
         authority = ""
         upstream = nil
+        loops = TrafficLoops()
         (thread, counts, streams) = (UpstreamThread(), ProxyCounts(), StreamLimit())
     }
 
@@ -72,6 +74,7 @@ package final class ProxyBackend: Sendable {
         thread = node.thread
         counts = node.counts
         streams = node.streams
+        loops = node.loops
     }
 
     /// Makes the backend of an application, with the node's limits, thread and counts.

@@ -60,7 +60,7 @@ package struct ProxyRoute: Sendable {
     }
 
     private func handler(
-        _ begin: @escaping @Sendable (Request, StreamedExchange) throws(Problem) -> StreamedReply
+        _ begin: @escaping @Sendable (Request, RemoteClient) throws(Problem) -> StreamedReply
     ) -> StreamedHandler {
         { request, client in
             do throws(Problem) {
@@ -74,7 +74,7 @@ package struct ProxyRoute: Sendable {
 
     private func toMember(
         _ request: Request,
-        _ client: StreamedExchange
+        _ client: RemoteClient
     ) throws(Problem) -> StreamedReply {
         try checkScope(request)
         let name = request.parameters["member"] ?? ""
@@ -93,7 +93,7 @@ package struct ProxyRoute: Sendable {
 
     private func toService(
         _ request: Request,
-        _ client: StreamedExchange
+        _ client: RemoteClient
     ) throws(Problem) -> StreamedReply {
         try checkScope(request)
         let service = try service(of: request)
@@ -103,7 +103,7 @@ package struct ProxyRoute: Sendable {
 
     private func toHost(
         _ request: Request,
-        _ client: StreamedExchange
+        _ client: RemoteClient
     ) throws(Problem) -> StreamedReply {
         proxy.serve(
             request,

@@ -2,7 +2,7 @@
 
 import HTTP1
 
-/// Follows the body of a `ProxiedRequest`: whether it flows, and how much the client may send.
+/// Follows the body of an `Exchange`: whether it flows, and how much the client may send.
 struct RequestBody {
     private enum Phase {
         /// The client sends nothing before 100 Continue; can go to flowing, ended.
@@ -17,13 +17,19 @@ struct RequestBody {
     /// Asks the client for content only when there is room for this many bytes.
     private static let step: Int = 64 * 1024
 
-    private var phase: Phase
+    /// Whether the present attempt's application wants no more of the body.
+    var isRefused: Bool = false
+    private(set) var hasContent: Bool = false
+    private var phase: Phase = .ended
     /// Bytes that the client was asked for and has not sent.
-    private var wanted: Int
+    private var wanted: Int = 0
     private var received: Int = 0
-    private let limit: Int
+    private var limit: Int = .max
 
-    init(of head: ClientRequest, wanted: Int, limit: Int?) {
+    init() {}
+
+    init(of head: borrowing ClientRequest, wanted: Int, limit: Int?) {
+        hasContent = head.length != .none
         self.wanted = wanted
         self.limit = head.isUpgrade ? .max : limit ?? .max
         phase =
@@ -60,10 +66,10 @@ struct RequestBody {
         return true
     }
 
-    /// Returns for how many more bytes to ask the client; `nil` while there is little room.
-    mutating func want(beside transport: any RequestTransport) -> Int? {
+    /// Returns for how many more bytes to ask the client; `nil` while the transport holds much.
+    mutating func want(beside held: Int) -> Int? {
         guard phase == .flowing else { return nil }
-        let room: Int = TransportLimits.window - wanted - transport.held
+        let room: Int = TransportLimits.window - wanted - held
         guard room >= Self.step else { return nil }
         wanted += room
         return room

@@ -43,19 +43,6 @@ package final class RequestProxy: Sendable {
         case service(ServiceRoute)
     }
 
-    /// A request that is accepted, and has no instance yet.
-    struct Accepted {
-        var head: ClientRequest
-        let request: Request
-        let key: Affinity?
-        let destination: Destination
-        let frontend: any Frontend
-        /// Bytes of the body that this node has collected, and so can give to any instance.
-        var heldBytes: Int = 0
-
-        var source: OpenRequests.Source { frontend.policy == nil ? .programs : .visitors }
-    }
-
     /// The field that tells the instance's node whose login a request is a step of.
     static let loginField: String = "Pingd-Login"
 
@@ -63,6 +50,7 @@ package final class RequestProxy: Sendable {
     static let timeoutMargin: Duration = .seconds(5)
 
     let access: NodeAccess
+    let openRequests: OpenRequests
     let traffic: ServiceTraffic
     let streams: StreamLimit
     let counts: ProxyCounts
@@ -84,6 +72,7 @@ package final class RequestProxy: Sendable {
         logger: Logger
     ) {
         self.access = access
+        openRequests = access.openRequests
         self.traffic = traffic
         self.streams = streams
         self.timeout = timeout
@@ -100,88 +89,99 @@ package final class RequestProxy: Sendable {
 
     func serve(
         _ request: Request,
-        _ client: StreamedExchange,
+        _ client: RemoteClient,
         frontend: any Frontend,
         to destination: Destination,
         for site: SiteTally? = nil
     ) -> StreamedReply {
-        var record = RequestRecord(.request(request))
+        var record = RequestRecord()
         record.site = site
-        record.forwardedClient = frontend.forwardedClient(of: request)
         if case .service(let route) = destination { record.service = route.series }
         let hops = ForwardLimit(request, hops: hops(to: destination))
-        if hops == .reached { return .now(ForwardLimit.response(to: request.method)) }
-        do throws(Problem) {
-            var head: ClientRequest = try frontend.head(of: request)
-            if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
-            if head.logsInConnection {
-                // No client can compute this value, because each process hashes with a random key.
-                head.added.append(
-                    Self.loginField,
-                    "\(UInt(bitPattern: client.connection.hashValue))"
-                )
-            }
-            let policy: SitePolicy? = frontend.policy
-            let collects: Bool = policy?.buffers == true && uploads.collects(head, request.fields)
-            if collects { head.expectsContinue = false }
-            let accepted = Accepted(
-                head: head,
-                request: request,
-                key: frontend.key(of: request),
-                destination: destination,
-                frontend: frontend
-            )
-            var listener: any StreamedListener =
-                if collects, let policy {
-                    HeldUpload(
-                        after: request.fields,
-                        policy,
-                        within: uploads,
-                        among: access.openRequests
-                    ) { [record] in
-                        self.begin(accepted, record, after: $0)
-                    }
-                } else {
-                    ProxiedRequest(accepted, record, of: self)
-                }
-            if policy?.compresses == true { listener = GzipResponse(to: request, of: listener) }
-            return .attach(timeout: timeout(of: policy), listener)
-        } catch {
+        if case .reached = hops { return .now(ForwardLimit.response(to: request.method)) }
+        var head: ClientRequest
+        do throws(Problem) { head = try frontend.head(of: request) } catch {
+            record.describe(request, at: frontend)
             return refuse(record, error, with: frontend.response(for: error, to: request))
         }
+        if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
+        if head.logsInConnection {
+            // No client can compute this value, because each process hashes with a random key.
+            head.added.append(Self.loginField, "\(UInt(bitPattern: client.connection.hashValue))")
+        }
+        let policy: SitePolicy? = frontend.policy
+        var listener: any ClientListener
+        if let policy, policy.buffers, uploads.collects(head, request.fields) {
+            head.expectsContinue = false
+            record.describe(request, at: frontend)
+            listener = HeldUpload(
+                after: request.fields,
+                policy,
+                within: uploads,
+                among: openRequests
+            ) { [self, head, record] outcome in
+                guard case .collected(let length, let wanted) = outcome else {
+                    return note(outcome, in: record)
+                }
+                var head: ClientRequest = head
+                // Django takes a body in chunks for an empty one.
+                if let length { head.length = .known(length) }
+                return exchange(head, request, frontend, destination, record, held: wanted)
+            }
+        } else {
+            listener = exchange(head, request, frontend, destination, record, held: nil)
+        }
+        if policy?.compresses == true { listener = GzipResponse(to: request, of: listener) }
+        return .attach(timeout: timeout(of: policy), listener)
+    }
+
+    /// `held` are the bytes that come unasked from a `HeldUpload`.
+    private func exchange(
+        _ head: consuming ClientRequest,
+        _ request: Request,
+        _ frontend: any Frontend,
+        _ destination: Destination,
+        _ record: consuming RequestRecord,
+        held: Int?
+    ) -> Exchange {
+        // A body from the disk comes at the instance's pace, so a refusal follows within this.
+        let kept = KeptBody(held: held.map { max($0, KeptBody.limit) } ?? 0)
+        let failover = Failover(
+            head,
+            to: destination,
+            key: frontend.key(of: request),
+            kept,
+            traffic
+        )
+        let exchange: Exchange = ExchangePool.exchange(among: traffic.loops)
+        exchange.open(
+            head,
+            from: Ingress(request, frontend, record, failover, of: self),
+            wanted: held ?? 0
+        )
+        return exchange
     }
 
     /// Whether the disk for slow visitors hangs.
     var isBufferHanging: Bool { disk.isHanging }
 
-    private func begin(
-        _ accepted: Accepted,
-        _ record: RequestRecord,
-        after upload: HeldUpload.Outcome
-    )
-        -> (any StreamedListener)?
-    {
-        var accepted: Accepted = accepted
+    /// Counts an upload that reaches no application, and so has no listener.
+    private func note(_ upload: HeldUpload.Outcome, in record: RequestRecord) -> (
+        any ClientListener
+    )? {
         var record: RequestRecord = record
         switch upload {
         case .abandoned(let bytes, let departure):
             record.leave(departure)
             record.bytesIn = bytes
-            noteFailure(record)
-            return nil
         case .tooLarge(let bytes):
             record.status = Int(HTTPStatus.contentTooLarge.code)
             record.error = RequestRecord.bodyTooLarge
             record.bytesIn = bytes
-            noteFailure(record)
-            return nil
-        case .collected(let length, let wanted):
-            // A body from the disk comes at the instance's pace, so a refusal follows within this.
-            accepted.heldBytes = max(wanted, KeptBody.limit)
-            // Django takes a body in chunks for an empty one.
-            if let length { accepted.head.length = .known(length) }
-            return ProxiedRequest(accepted, record, wanted: wanted, of: self)
+        case .collected: break
         }
+        noteFailure(record)
+        return nil
     }
 
     /// Counts a request that reaches no application, and responds to it.
@@ -231,7 +231,7 @@ enum ForwardLimit: Equatable {
     case reached
 
     /// - `hops`: the number of intermediaries up to the application.
-    init(_ request: Request, hops: UInt32) {
+    init(_ request: Request, hops: @autoclosure () -> UInt32) {
         guard let text = request.fields[.maxForwards], !text.isEmpty,
             [.options, .other("TRACE")].contains(request.method),
             text.utf8.allSatisfy({ (0x30...0x39).contains($0) })
@@ -240,7 +240,7 @@ enum ForwardLimit: Equatable {
             return
         }
         // A larger number than this type has becomes the largest.
-        let limit = UInt32(text) ?? .max
+        let (limit, hops): (UInt32, UInt32) = (UInt32(text) ?? .max, hops())
         self = limit < hops ? .reached : .left(limit - hops)
     }
 

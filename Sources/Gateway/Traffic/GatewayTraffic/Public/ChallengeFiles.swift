@@ -28,7 +28,7 @@ final class ChallengeFiles: Sendable {
         String(decoding: path.utf8.dropFirst(folder.utf8.count), as: UTF8.self)
     }
 
-    func serve(_ file: String, to client: StreamedExchange, otherwise missing: Response)
+    func serve(_ file: String, to client: RemoteClient, otherwise missing: Response)
         -> StreamedReply
     {
         guard waiting.add(1, ordering: .relaxed).newValue <= Self.waitingLimit,
@@ -42,11 +42,9 @@ final class ChallengeFiles: Sendable {
                 Response(fields: ["Content-Type": "text/plain"], body: $0)
             }
             self.waiting.subtract(1, ordering: .relaxed)
-            client.perform(.respond(found ?? missing))
+            client.perform { $0.respond(found ?? missing) }
         }
-        return .open(timeout: .seconds(10)) { event in
-            if event == .overdue { client.perform(.respond(.bare(.serviceUnavailable))) }
-        }
+        return .attach(timeout: .seconds(10), ChallengeWait(client))
     }
 
     private static func content(of path: String) -> [UInt8]? {
@@ -58,4 +56,13 @@ final class ChallengeFiles: Sendable {
         let count: Int = read(file, &bytes, fileBytes + 1)
         return (1...fileBytes).contains(count) ? Array(bytes[..<count]) : nil
     }
+}
+
+/// Answers a challenge whose file is not read in time.
+private final class ChallengeWait: ClientListener {
+    private let client: RemoteClient
+
+    init(_ client: RemoteClient) { self.client = client }
+
+    func clientIsOverdue() { client.perform { $0.respond(.bare(.serviceUnavailable)) } }
 }

@@ -192,18 +192,18 @@ final class PasswordGate: Sendable {
     }
 }
 
-/// Holds a request while its password is checked, and then passes its events on.
-final class PendingLogin: StreamedListener {
+/// Holds a request while its password is checked, and then passes the client's calls on.
+final class PendingLogin: ClientListener {
     /// Begins the check, as `PasswordGate.check` does.
     typealias Check = (@escaping @Sendable (PasswordGate.Verdict) -> Void) -> PasswordGate.Verdict?
 
     private let check: Check
     private let proceed: (PasswordGate.Verdict) -> StreamedReply
-    private var client: (any StreamedClient)?
-    private var address: LoopAddress?
-    private var next: (any StreamedListener)?
+    /// `nil` once the check is over.
+    private var waiting: (client: any Client, address: LoopAddress)?
+    private var next: (any ClientListener)?
     /// The end of a request without a body, which comes unasked.
-    private var end: StreamedEvent?
+    private var trailers: HeaderFields?
     private var ticket: OpenRequests.Ticket?
 
     init(
@@ -216,42 +216,43 @@ final class PendingLogin: StreamedListener {
         self.proceed = proceed
     }
 
-    var directSocket: Int32? { next?.directSocket }
+    var requestSocket: Int32? { next?.requestSocket }
     var outlivesClient: Bool { next?.outlivesClient == true }
 
-    func passed(_ count: Int) { next?.passed(count) }
-
-    func begin(with client: any StreamedClient) {
+    func begin(with client: any Client) {
         let address: LoopAddress = client.loop.admit(self)
-        self.client = client
-        self.address = address
+        waiting = (client, address)
         let verdict = check { verdict in address.post { ($0 as? PendingLogin)?.conclude(verdict) } }
         if let verdict { conclude(verdict) }
     }
 
-    func receive(_ event: StreamedEvent) {
-        if let next { return next.receive(event) }
-        switch event {
-        case .end: end = event
-        case .overdue: conclude(.busy)
-        case .left: if let address = address.take() { client?.loop.dismiss(address) }
-        case .content, .taken: break
-        }
+    func clientSent(_ content: [UInt8]) { next?.clientSent(content) }
+    func clientPassed(_ count: Int) { next?.clientPassed(count) }
+    func clientTook(_ count: Int) { next?.clientTook(count) }
+
+    func clientEnded(trailers: HeaderFields) {
+        if let next { next.clientEnded(trailers: trailers) } else { self.trailers = trailers }
+    }
+
+    func clientIsOverdue() { if let next { next.clientIsOverdue() } else { conclude(.busy) } }
+
+    func clientLeft(_ departure: ClientDeparture) {
+        if let (client, address) = waiting.take() { client.loop.dismiss(address) }
+        next?.clientLeft(departure)
     }
 
     private func conclude(_ verdict: PasswordGate.Verdict) {
-        guard let client, let address = address.take() else { return }
+        guard let (client, address) = waiting.take() else { return }
         defer {
             client.loop.dismiss(address)
             ticket = nil
         }
         switch proceed(verdict) {
-        case .now(let response): client.perform(.respond(response))
-        case .open: client.perform(.fail)
+        case .now(let response): client.respond(response)
         case .attach(_, let listener):
             next = listener
             listener.begin(with: client)
-            if let end { listener.receive(end) }
+            if let trailers { listener.clientEnded(trailers: trailers) }
         }
     }
 }

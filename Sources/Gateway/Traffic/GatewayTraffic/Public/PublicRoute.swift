@@ -164,7 +164,7 @@ package final class PublicRoute: Sendable {
             && route.policy.passwords.map { passwords.mayBeRight(head.fields, in: $0) } != false
     }
 
-    private func serve(_ request: Request, _ client: StreamedExchange, _ redirect: SecureRedirect?)
+    private func serve(_ request: Request, _ client: RemoteClient, _ redirect: SecureRedirect?)
         -> StreamedReply
     {
         let rules: Rules = rules.withLock { $0 }
@@ -220,7 +220,7 @@ package final class PublicRoute: Sendable {
     private func check(
         _ visitor: SocketAddress?,
         _ request: Request,
-        _ client: StreamedExchange,
+        _ client: RemoteClient,
         _ route: SiteRoute,
         _ frontend: PublicFrontend
     ) -> StreamedReply {
@@ -251,7 +251,7 @@ package final class PublicRoute: Sendable {
     /// Passes the request to the route's service, unless its body is too large.
     private func pass(
         _ request: Request,
-        _ client: StreamedExchange,
+        _ client: RemoteClient,
         _ route: SiteRoute,
         _ frontend: PublicFrontend
     ) -> StreamedReply {
@@ -280,8 +280,7 @@ package final class PublicRoute: Sendable {
         _ response: Response,
         error: String?
     ) -> StreamedReply {
-        var record = RequestRecord(.request(request))
-        record.forwardedClient = frontend.forwardedClient(of: request)
+        var record = RequestRecord(request, at: frontend)
         record.status = Int(response.status.code)
         record.error = error
         monitor.note(record)
@@ -293,7 +292,7 @@ package final class PublicRoute: Sendable {
     /// - Returns: `nil` if challenges are left to the applications.
     private func challenge(
         _ request: Request,
-        _ client: StreamedExchange,
+        _ client: RemoteClient,
         _ settings: PublicSettings
     ) -> StreamedReply? {
         let name = SiteTable.host(of: request.fields[.host] ?? "")

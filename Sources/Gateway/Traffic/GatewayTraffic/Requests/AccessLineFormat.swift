@@ -40,6 +40,7 @@ struct AccessLineFormat: Sendable {
 
     private static func put(_ record: RequestRecord, _ line: inout ShortText) {
         switch record.subject {
+        case nil: break
         case .request(let request):
             let client: String = record.forwardedClient ?? host(request.client)
             put(#","client":""#, client, &line, limit: nameBytes)

@@ -34,6 +34,7 @@ package final class AccessLog: Sendable {
 
     package init(limitBytes: Int = 4 << 20) { self.limitBytes = limitBytes }
 
+    var isWanted: Bool { isOn.load(ordering: .relaxed) }
     var written: Int { state.withLock { $0.written } }
     package var lost: Int { state.withLock { $0.lost } }
     /// The lines that are lost or still wait.
@@ -46,7 +47,7 @@ package final class AccessLog: Sendable {
     }
 
     func add(_ record: borrowing RequestRecord) {
-        if isOn.load(ordering: .relaxed) { write(record) }
+        if isWanted { write(record) }
     }
 
     private func write(_ record: RequestRecord) {

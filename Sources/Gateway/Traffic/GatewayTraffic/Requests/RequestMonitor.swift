@@ -41,6 +41,7 @@ package final class RequestMonitor: NodeFeature {
     }
 
     package var readings: Readings { Readings(Self.metrics, of: self) }
+    var isLogging: Bool { log.isWanted }
     var table: TrafficTable { tallies.withLock { $0 } }
 
     var latestFailures: [FailedRequests.Entry] {

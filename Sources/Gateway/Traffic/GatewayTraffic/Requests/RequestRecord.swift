@@ -24,7 +24,8 @@ struct RequestRecord: Sendable {
         clientLeft, bodyTooLarge, "head-too-large", "invalid-request", "forward-removed",
     ]
 
-    let subject: Subject
+    /// `nil` until `describe`, which only the access log needs.
+    private(set) var subject: Subject?
     let start: Instant = MonotonicClock.now
     /// The client's IP address as a trusted proxy has given it.
     var forwardedClient: String?
@@ -55,7 +56,14 @@ struct RequestRecord: Sendable {
     /// Whether the monitor has counted the request before its end.
     var isCounted: Bool = false
 
-    init(_ subject: Subject) { self.subject = subject }
+    init(_ subject: Subject? = nil) { self.subject = subject }
+
+    init(_ request: Request, at frontend: any Frontend) { describe(request, at: frontend) }
+
+    mutating func describe(_ request: Request, at frontend: any Frontend) {
+        subject = .request(request)
+        forwardedClient = frontend.forwardedClient(of: request)
+    }
 
     init(_ stream: RefusedStream) {
         subject = .refusedStream(stream)

@@ -21,7 +21,7 @@ struct Failover: ~Copyable {
     static let pause: Duration = .milliseconds(25)
 
     private let traffic: ServiceTraffic
-    private let destination: RequestProxy.Destination
+    let destination: RequestProxy.Destination
     private let key: Affinity?
     private var history: AttemptHistory
     private var waitingSince: Instant?
@@ -36,27 +36,31 @@ struct Failover: ~Copyable {
     /// Why the request has last had to wait.
     private(set) var obstacle: Problem?
 
-    private var roster: Roster { traffic.access.roster }
+    private var roster: Roster { traffic.roster }
 
-    init(_ accepted: RequestProxy.Accepted, _ traffic: ServiceTraffic) {
+    init(
+        _ head: borrowing ClientRequest,
+        to destination: RequestProxy.Destination,
+        key: Affinity?,
+        _ body: KeptBody,
+        _ traffic: ServiceTraffic
+    ) {
         self.traffic = traffic
-        destination = accepted.destination
-        key = accepted.key
-        body = KeptBody(held: accepted.heldBytes)
+        self.destination = destination
+        self.key = key
+        self.body = body
         let method: AttemptHistory.Method =
-            switch accepted.head.method {
+            switch head.method {
             case .put, .delete: .idempotent
-            default: accepted.head.method.isIdempotent ? .safe : .other
+            default: head.method.isIdempotent ? .safe : .other
             }
-        history = AttemptHistory(method, target: accepted.head.target)
+        history = AttemptHistory(method, target: head.target)
     }
 
     /// Returns the member for an attempt; `nil` if the request should wait, and then begin again.
-    ///
-    /// `watcher` is the address of an `AttemptWatcher`.
-    mutating func begin(watcher: LoopAddress) throws(Problem) -> String? {
+    mutating func begin() throws(Problem) -> String? {
         if body == nil, let obstacle { throw obstacle }
-        do { return try choose(watcher) } catch {
+        do { return try choose() } catch {
             let isExpected: Bool =
                 if case .service(let route) = destination {
                     roster.expectsInstance(of: route.name)
@@ -64,11 +68,11 @@ struct Failover: ~Copyable {
                     roster.isStarting
                 }
             // The restart may have ended between the two looks at the roster.
-            return isExpected && beginWait(for: error) ? nil : try choose(watcher)
+            return isExpected && beginWait(for: error) ? nil : try choose()
         }
     }
 
-    private mutating func choose(_ watcher: LoopAddress) throws(Problem) -> String {
+    private mutating func choose() throws(Problem) -> String {
         switch destination {
         case .member(let name):
             guard try roster.member(named: name).isAddressable else { throw .proxyNotAlive(name) }
@@ -79,8 +83,7 @@ struct Failover: ~Copyable {
             attempt = traffic.begin(
                 on: route,
                 among: route.candidates(of: resolved),
-                key: key,
-                watcher: watcher
+                key: key
             )
             guard let attempt else { throw .noHealthyInstance(resolved.service) }
             return attempt.member
@@ -127,18 +130,18 @@ struct Failover: ~Copyable {
     mutating func keep(trailers: HeaderFields) { body?.trailers = trailers }
 
     /// Notes the head of the response, after which the request has no retry.
-    mutating func responded(_ status: HTTPStatus) {
+    mutating func responded(_ status: HTTPStatus, at now: Instant) {
         body = nil
-        guard let attempt else { return }
-        attempt.route.responded(attempt, to: history.target, status: Int(status.code))
+        let target: QuickTargets.Digest = history.target
+        attempt?.responded(to: target, status: Int(status.code), at: now)
     }
 
     /// Moves the request to another instance; returns its member, or `nil` if the request stays.
-    mutating func move(after failure: AttemptFailure, _ problem: Problem, watcher: LoopAddress)
+    mutating func move(after failure: AttemptFailure, _ problem: Problem)
         -> String?
     {
         guard let former = attempt, body != nil,
-            let next = traffic.retry(former, key: key, after: failure, &history, watcher: watcher)
+            let next = traffic.retry(former, key: key, after: failure, &history)
         else { return nil }
         end(after: failure)
         if failure.leavesDoubt { doubt = problem }

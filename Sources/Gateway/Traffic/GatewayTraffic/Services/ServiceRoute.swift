@@ -41,24 +41,20 @@ final class ServiceRoute: Sendable {
         let number: UInt64
         let target: RouteInstance
         let start: Instant
-        /// The attempt's slot in `State.waiting`, until it has a response or has ended.
-        fileprivate let slot: Int
+        fileprivate var hasResponse: Bool = false
 
         var service: ServiceName { route.name }
         var instance: InstanceKey { target.key }
         var member: String { target.key.member }
-    }
 
-    /// An attempt without a response.
-    struct Wait: Sendable {
-        let number: UInt64
-        let instance: InstanceKey
-        let start: Instant
-        fileprivate let watcher: LoopAddress
-
-        func interrupt(after failure: AttemptFailure, isCertain: Bool) {
-            watcher.post { [number] in
-                ($0 as? any AttemptWatcher)?.interrupt(number, after: failure, isCertain: isCertain)
+        /// Notes the head of a response.
+        mutating func responded(to digest: QuickTargets.Digest, status: Int, at now: Instant) {
+            let time: Duration = now - start
+            hasResponse = true
+            route.state.withLock { [target] state in
+                state.hang?.responded(after: time, at: now)
+                state.load?.balancer.responded(target.key, status: status, after: time, at: now)
+                if status < 400 { state.load?.quick.note(digest, answeredAfter: time) }
             }
         }
     }
@@ -84,17 +80,9 @@ final class ServiceRoute: Sendable {
         var resolved: Resolved?
         /// `nil` after a minute without requests.
         var load: Load?
-        var waiting = Slots<Wait>()
         var lastAttempt: UInt64 = 0
         /// `nil` unless requests have waited for long.
         var hang: HangWatch?
-
-        /// Returns whether the attempt was still waiting.
-        mutating func endWait(of attempt: Attempt) -> Bool {
-            guard waiting[attempt.slot]?.number == attempt.number else { return false }
-            waiting.remove(at: attempt.slot)
-            return true
-        }
 
         mutating func forgetIdle(at now: Instant) {
             load?.balancer.forgetIdle(at: now)
@@ -146,13 +134,13 @@ final class ServiceRoute: Sendable {
         }
     }
 
-    /// Chooses the instance for a new request; `watcher` is the address of an `AttemptWatcher`.
-    func begin(among candidates: Candidates, key: Affinity?, watcher: LoopAddress) -> Attempt? {
+    /// Chooses the instance for a new request.
+    func begin(among candidates: Candidates, key: Affinity?) -> Attempt? {
         let now: Instant = MonotonicClock.now
         return state.withLock { state in
             if state.load == nil { state.load = Load(budget: RetryBudget(at: now)) }
             state.load?.budget.earn()
-            return choose(among: candidates, key, watcher, &state, at: now)
+            return choose(among: candidates, key, &state, at: now)
         }
     }
 
@@ -160,7 +148,6 @@ final class ServiceRoute: Sendable {
     func retry(
         after failure: AttemptFailure,
         key: Affinity?,
-        watcher: LoopAddress,
         among remaining: (QuickTargets) -> Candidates?
     ) -> Retry {
         let now: Instant = MonotonicClock.now
@@ -169,7 +156,7 @@ final class ServiceRoute: Sendable {
             guard state.load?.budget.pay(after: failure, at: now) == true else {
                 return .overBudget
             }
-            return choose(among: left, key, watcher, &state, at: now).map { .begun($0) }
+            return choose(among: left, key, &state, at: now).map { .begun($0) }
                 ?? .impossible
         }
     }
@@ -177,7 +164,6 @@ final class ServiceRoute: Sendable {
     private func choose(
         among candidates: Candidates,
         _ key: Affinity?,
-        _ watcher: LoopAddress,
         _ state: inout State,
         at now: Instant
     ) -> Attempt? {
@@ -186,10 +172,8 @@ final class ServiceRoute: Sendable {
         }
         state.lastAttempt += 1
         let number: UInt64 = state.lastAttempt
-        let wait = Wait(number: number, instance: instance, start: now, watcher: watcher)
-        let slot: Int = state.waiting.insert(wait)
         let target: RouteInstance = target(of: instance, in: &state)
-        return Attempt(route: self, number: number, target: target, start: now, slot: slot)
+        return Attempt(route: self, number: number, target: target, start: now)
     }
 
     private func target(of key: InstanceKey, in state: inout State) -> RouteInstance {
@@ -202,41 +186,28 @@ final class ServiceRoute: Sendable {
         return instance
     }
 
-    /// Notes the head of a response.
-    func responded(_ attempt: Attempt, to target: QuickTargets.Digest, status: Int) {
-        let now: Instant = MonotonicClock.now
-        let time: Duration = now - attempt.start
-        state.withLock { state in
-            if state.endWait(of: attempt) { state.hang?.responded(after: time, at: now) }
-            state.load?.balancer.responded(attempt.instance, status: status, after: time, at: now)
-            if status < 400 { state.load?.quick.note(target, answeredAfter: time) }
-        }
-    }
-
     func end(_ attempt: Attempt, hasFailed: Bool) {
         state.withLock { state in
-            if state.endWait(of: attempt), !hasFailed,
+            if !attempt.hasResponse, !hasFailed,
                 MonotonicClock.now - attempt.start >= HangWatch.waitTime
             {
                 state.hang?.abandoned()
             }
             if hasFailed { state.load?.balancer.failed(attempt.instance, at: MonotonicClock.now) }
-            state.load?.balancer.end(at: attempt.instance)
+            state.load?.balancer.end(at: attempt.target.key)
         }
     }
 
     // MARK: Instances that hang
 
-    /// Counts the long waits towards a silence, and returns all waits, the oldest first.
-    func reviewWaits(at now: Instant) -> [Wait] {
+    /// Counts the long waits towards a silence; `waiting` are in the order of their numbers.
+    func review(_ waiting: [Attempt], at now: Instant) {
         state.withLock { state in
-            let waits: [Wait] = state.waiting.all.sorted { $0.number < $1.number }
-            for wait in waits where now - wait.start >= HangWatch.waitTime {
+            for attempt in waiting where now - attempt.start >= HangWatch.waitTime {
                 if state.hang == nil { state.hang = HangWatch() }
-                state.hang?.waits(wait.number, since: wait.start, at: now)
+                state.hang?.waits(attempt.number, since: attempt.start, at: now)
             }
             state.forgetIdle(at: now)
-            return waits
         }
     }
 
@@ -245,12 +216,9 @@ final class ServiceRoute: Sendable {
         state.withLock { $0.hang?.silence(at: now) }
     }
 
-    /// Ejects the instances of a member that does not answer, and returns the waits for them.
-    func fellSilent(_ member: String, at now: Instant) -> [Wait] {
-        state.withLock { state in
-            state.load?.balancer.fellSilent(member, at: now)
-            return state.waiting.all.filter { $0.instance.member == member }
-        }
+    /// Ejects the instances of a member that does not answer.
+    func fellSilent(_ member: String, at now: Instant) {
+        state.withLock { $0.load?.balancer.fellSilent(member, at: now) }
     }
 
     /// Whether a new route would behave the same.
@@ -269,7 +237,7 @@ final class RouteInstance: Sendable {
     let isLocal: Bool
     let series: TrafficSeries
     /// The application of a local instance, as `LocalServices` has last found it.
-    let admission = Mutex<LocalServices.KnownAdmission?>(nil)
+    let admission = Mutex<AdmissionCache.Entry?>(nil)
 
     fileprivate init(_ key: InstanceKey, of service: ServiceName, isLocal: Bool) {
         self.key = key
@@ -280,6 +248,9 @@ final class RouteInstance: Sendable {
 
 /// The object on a loop that has a `ServiceRoute.Attempt`.
 protocol AttemptWatcher: AnyObject {
-    /// The attempt's instance hangs; `isCertain` if gossip misses its member too.
-    func interrupt(_ attempt: UInt64, after failure: AttemptFailure, isCertain: Bool)
+    /// `nil` unless an attempt waits for its response.
+    var awaitedAttempt: ServiceRoute.Attempt? { get }
+
+    /// That attempt's instance hangs; `isCertain` if gossip misses its member too.
+    func interrupt(after failure: AttemptFailure, isCertain: Bool)
 }

@@ -27,6 +27,9 @@ package final class ServiceTraffic: Sendable {
     }
 
     let access: NodeAccess
+    let roster: Roster
+    let loops: TrafficLoops
+    private let lanes: LaneRoutes
     private let counts: ProxyCounts
     private let streams: StreamLimit
     private let routes = ObjectRegistry<ServiceName, ServiceRoute> { $0.isIdle }
@@ -37,8 +40,12 @@ package final class ServiceTraffic: Sendable {
     /// The services whose forwarded connections are sticky by their client's address.
     let stickyForwards = Mutex<Set<ServiceName>>([])
 
-    package init(access: NodeAccess, streams: StreamLimit, counts: ProxyCounts) {
+    package init(access: NodeAccess, streams: StreamLimit, counts: ProxyCounts, loops: TrafficLoops)
+    {
         self.access = access
+        self.loops = loops
+        roster = access.roster
+        lanes = access.node.routes
         self.streams = streams
         self.counts = counts
     }
@@ -52,11 +59,11 @@ package final class ServiceTraffic: Sendable {
     // MARK: Requests
 
     /// Chooses the instance for a new request, and watches it; `nil` without a healthy one.
-    func begin(on route: ServiceRoute, among all: Candidates, key: Affinity?, watcher: LoopAddress)
+    func begin(on route: ServiceRoute, among all: Candidates, key: Affinity?)
         -> ServiceRoute.Attempt?
     {
         defer { keepWatching() }
-        return route.begin(among: reachable(all), key: key, watcher: watcher)
+        return route.begin(among: reachable(all), key: key)
     }
 
     /// Chooses another instance for a request that has failed; `nil` if there is no retry.
@@ -65,7 +72,6 @@ package final class ServiceTraffic: Sendable {
         key: Affinity?,
         after failure: AttemptFailure,
         _ history: inout AttemptHistory,
-        watcher: LoopAddress,
         isTCP: Bool = false
     ) -> ServiceRoute.Attempt? {
         guard let all = access.roster.servicesSoFar[former.service]?[isTCP: isTCP] else {
@@ -74,7 +80,7 @@ package final class ServiceTraffic: Sendable {
         // A stalled request that cannot move stays at its instance, with its history.
         var next: AttemptHistory = history
         let retry: ServiceRoute.Retry =
-            former.route.retry(after: failure, key: key, watcher: watcher) { quick in
+            former.route.retry(after: failure, key: key) { quick in
                 next.candidates(after: failure, at: former.instance, among: all, quick)
                     .map(reachable)
             }
@@ -96,7 +102,7 @@ package final class ServiceTraffic: Sendable {
 
     /// Leaves out the members that this node cannot reach, unless no other is left to try.
     private func reachable(_ all: Candidates) -> Candidates {
-        let routes: [String: LaneRoute] = access.node.routes.all
+        let routes: [String: LaneRoute] = lanes.all
         guard routes.values.contains(.unreachable) else { return all }
         return all.preferring { routes[$0.key.member] != .unreachable }
     }
@@ -127,29 +133,45 @@ package final class ServiceTraffic: Sendable {
     private func lookForStalls() {
         // First, so that an attempt is either among the waits below, or sets the alarm itself.
         isWatching.store(false, ordering: .relaxed)
+        loops.findAwaitedAttempts { [weak self] in self?.review($0.sorted { $0.number < $1.number })
+        }
+    }
+
+    private func review(_ attempts: [ServiceRoute.Attempt]) {
         let now: Instant = MonotonicClock.now
+        let byRoute = Dictionary(grouping: attempts) { ObjectIdentifier($0.route) }
         var members: Set<String> = []
         for route in routes.all {
-            let waits: [ServiceRoute.Wait] = route.reviewWaits(at: now)
-            guard !waits.isEmpty else { continue }
-            keepWatching()
-            let long: [ServiceRoute.Wait] = waits.filter { now - $0.start >= Self.watchInterval }
-            interruptAtStalledInstances(long, of: route.name)
-            members.formUnion(long.map(\.instance.member))
+            let waiting: [ServiceRoute.Attempt] = byRoute[ObjectIdentifier(route)] ?? []
+            route.review(waiting, at: now)
+            let long: [ServiceRoute.Attempt] = waiting.filter {
+                now - $0.start >= Self.watchInterval
+            }
+            if !long.isEmpty { interruptAtStalledInstances(long, of: route) }
+            members.formUnion(long.map(\.member))
         }
+        if !attempts.isEmpty { keepWatching() }
         reportSilences()
-        for name in members where name != access.roster.localName {
+        for name in members where name != roster.localName {
             if watch.withLock({ $0.pinged.insert(name).inserted }) { Task { await ping(name) } }
         }
     }
 
-    private func interruptAtStalledInstances(_ waits: [ServiceRoute.Wait], of service: ServiceName)
-    {
-        guard let stalled = access.roster.servicesSoFar[service]?.candidates.stalled else { return }
+    private func interruptAtStalledInstances(
+        _ waiting: [ServiceRoute.Attempt],
+        of route: ServiceRoute
+    ) {
+        guard let stalled = roster.servicesSoFar[route.name]?.candidates.stalled else { return }
         var occupied: Set<InstanceKey> = []
-        for wait in waits where stalled.contains(wait.instance) {
-            let isOldest: Bool = occupied.insert(wait.instance).inserted
-            wait.interrupt(after: .stalled(isOldest: isOldest), isCertain: false)
+        var failures: [UInt64: AttemptFailure] = [:]
+        for attempt in waiting where stalled.contains(attempt.instance) {
+            failures[attempt.number] = .stalled(
+                isOldest: occupied.insert(attempt.instance).inserted
+            )
+        }
+        guard !failures.isEmpty else { return }
+        loops.interrupt(isCertain: false) { [failures] in
+            $0.route === route ? failures[$0.number] : nil
         }
     }
 
@@ -178,8 +200,7 @@ package final class ServiceTraffic: Sendable {
 
     private func interruptRequests(at member: String, isCertain: Bool) {
         let now: Instant = MonotonicClock.now
-        for wait in routes.all.flatMap({ $0.fellSilent(member, at: now) }) {
-            wait.interrupt(after: .uncertain, isCertain: isCertain)
-        }
+        for route in routes.all { route.fellSilent(member, at: now) }
+        loops.interrupt(isCertain: isCertain) { $0.member == member ? .uncertain : nil }
     }
 }

@@ -10,7 +10,7 @@ import Synchronization
 ///
 /// If room runs short, the request begins at once, and the rest of its body is streamed. If the
 /// visitor leaves, the application gets what has come, as an upload that breaks off.
-final class HeldUpload: StreamedListener {
+final class HeldUpload: ClientListener {
     /// What the uploads of a node share.
     final class Budget: Sendable {
         /// Those of tus, of the IETF's resumable uploads, and of Google's and Docker's.
@@ -57,21 +57,23 @@ final class HeldUpload: StreamedListener {
     private let head: HeaderFields
     private let policy: SitePolicy
     private let budget: Budget
-    private var client: (any StreamedClient)?
+    /// `nil` after its last call, and once it has left.
+    fileprivate var client: (any Client)?
+    private var loop: EventLoop?
     private var address: LoopAddress?
     private var content: [UInt8] = []
     private var spool: Spool?
     private var received: Int = 0
     /// Bytes that count against the budget's memory.
     private var charged: Int = 0
-    private var whenOver: ((Outcome) -> (any StreamedListener)?)?
-    private var next: (any StreamedListener)?
+    private var whenOver: ((Outcome) -> (any ClientListener)?)?
+    private var next: (any ClientListener)?
     /// Has a stop wait for the upload, until `next` has a ticket of its own.
     private var ticket: OpenRequests.Ticket?
     private var isComplete: Bool = false
     /// Whether the spool has content that `next` has not got.
     private var isSpooling: Bool = false
-    fileprivate private(set) var departure: ClientEnd?
+    fileprivate private(set) var departure: ClientDeparture?
 
     /// `whenOver` runs once, and returns the listener for the client's further events.
     init(
@@ -79,7 +81,7 @@ final class HeldUpload: StreamedListener {
         _ policy: SitePolicy = .standard,
         within budget: Budget,
         among requests: OpenRequests,
-        whenOver: @escaping (Outcome) -> (any StreamedListener)?
+        whenOver: @escaping (Outcome) -> (any ClientListener)?
     ) {
         self.head = head
         self.policy = policy
@@ -91,62 +93,67 @@ final class HeldUpload: StreamedListener {
     /// The body may wait for its application until the request ends.
     deinit {
         budget.free.add(charged, ordering: .relaxed)
-        if let address { client?.loop.dismiss(address) }
+        if let address { loop?.dismiss(address) }
     }
 
-    // MARK: StreamedListener
+    // MARK: ClientListener
 
-    var directSocket: Int32? { spool == nil ? next?.directSocket : nil }
+    var requestSocket: Int32? { spool == nil ? next?.requestSocket : nil }
 
     var outlivesClient: Bool { true }
 
-    func passed(_ count: Int) { next?.passed(count) }
-
-    func begin(with client: any StreamedClient) {
+    func begin(with client: any Client) {
         self.client = client
-        client.perform(.want(Self.step))
+        loop = client.loop
+        client.want(Self.step)
     }
 
-    func receive(_ event: StreamedEvent) {
-        switch event {
-        case .content(let bytes):
-            received += bytes.count
-            if received > policy.maxBody, whenOver != nil {
-                client?.perform(.respond(policy.applied(to: .bare(.contentTooLarge))))
-                return giveUp(.tooLarge(after: received))
-            }
-            if let spool { return spool.add(bytes[...]) }
-            if whenOver != nil { return keep(bytes) }
-        case .end(let trailers):
-            isComplete = true
-            let hasLength: Bool = trailers.trailers(after: head).isEmpty
-            handOver(length: hasLength ? received : nil)
-            if let spool { return spool.close(trailers: trailers) }
-        case .overdue where whenOver != nil:
-            // The node stops, or the disk hangs; the server ends the upload of a silent visitor.
-            client?.perform(.respond(policy.applied(to: .bare(.serviceUnavailable))))
-            return leave(.stopped)
-        case .left: return leave(client?.departure)
-        case .overdue, .taken: break
+    func clientSent(_ content: [UInt8]) {
+        received += content.count
+        if received > policy.maxBody, whenOver != nil {
+            client.take()?.respond(policy.applied(to: .bare(.contentTooLarge)))
+            return giveUp(.tooLarge(after: received))
         }
-        next?.receive(event)
+        if let spool { return spool.add(content[...]) }
+        if whenOver != nil { keep(content) } else { next?.clientSent(content) }
     }
 
-    private func leave(_ departure: ClientEnd?) {
-        self.departure = departure
-        guard departure?.sparesRequest == true, received > 0 else {
-            giveUp(.abandoned(after: received, departure))
-            return next?.receive(.left) ?? ()
+    func clientPassed(_ count: Int) { next?.clientPassed(count) }
+
+    func clientEnded(trailers: HeaderFields) {
+        isComplete = true
+        handOver(length: trailers.trailers(after: head).isEmpty ? received : nil)
+        if let spool {
+            spool.close(trailers: trailers)
+        } else {
+            next?.clientEnded(trailers: trailers)
+        }
+    }
+
+    func clientTook(_ count: Int) { next?.clientTook(count) }
+
+    func clientIsOverdue() {
+        guard whenOver != nil else { return next?.clientIsOverdue() ?? () }
+        // The node stops, or the disk hangs; the server ends the upload of a silent visitor.
+        client.take()?.respond(policy.applied(to: .bare(.serviceUnavailable)))
+        clientLeft(ClientDeparture(.stopped))
+    }
+
+    func clientLeft(_ departure: ClientDeparture) {
+        (client, self.departure) = (nil, departure)
+        guard departure.end.sparesRequest, received > 0 else {
+            giveUp(.abandoned(after: received, departure.end))
+            return passDepartureOn()
         }
         handOver(length: nil)
-        guard isSpooling else { return next?.receive(.left) ?? () }
+        guard isSpooling else { return passDepartureOn() }
         if !isComplete { spool?.close(trailers: HeaderFields()) }
     }
 
-    /// Ends the reference to the client, which may refer to this object.
-    fileprivate func letGo() {
-        guard let client = client.take() else { return }
-        if let address { client.loop.dismiss(address) }
+    /// The body stays within the budget for as long as the request works on.
+    private func passDepartureOn() {
+        guard let departure else { return }
+        next?.clientLeft(ClientDeparture(departure.end, charges: departure.charges + [self]))
     }
 
     private func giveUp(_ outcome: Outcome) {
@@ -156,7 +163,6 @@ final class HeldUpload: StreamedListener {
         spool = nil
         isSpooling = false
         _ = whenOver(outcome)
-        letGo()
     }
 
     // MARK: Collecting
@@ -165,7 +171,7 @@ final class HeldUpload: StreamedListener {
         guard let client else { return }
         content += bytes
         charged += bytes.count
-        client.perform(.want(bytes.count))
+        client.want(bytes.count)
         let isShort: Bool = budget.free.subtract(bytes.count, ordering: .relaxed).newValue < 0
         guard isShort || received > Self.memoryLimit else { return }
         guard budget.disk.share > 0 else { return handOver(length: nil) }
@@ -178,7 +184,7 @@ final class HeldUpload: StreamedListener {
         isSpooling = true
         spool?.add(exchange(&content, with: [])[...])
         // The disk takes one piece while the next ones arrive.
-        if !isShort { client.perform(.want(TransportLimits.window)) }
+        if !isShort { client.want(TransportLimits.window) }
     }
 
     private func receive(spooled event: Spool.Event) {
@@ -188,28 +194,29 @@ final class HeldUpload: StreamedListener {
             let freed: Int = min(count, charged)
             charged -= freed
             budget.free.add(freed, ordering: .relaxed)
-            client?.perform(.want(count - freed))
+            client?.want(count - freed)
         case .full: handOver(length: nil)
-        case .content(let bytes): next?.receive(.content(bytes))
+        case .content(let bytes): next?.clientSent(bytes)
         case .end(let trailers):
             isSpooling = false
-            if isComplete { next?.receive(.end(trailers: trailers)) }
-            if departure != nil { next?.receive(.left) }
+            if isComplete { next?.clientEnded(trailers: trailers) }
+            passDepartureOn()
         case .failed:
             isSpooling = false
-            client?.perform(.fail)
-            if departure != nil { next?.receive(.left) }
+            client.take()?.fail()
+            departure = departure ?? ClientDeparture(.stopped)
+            passDepartureOn()
         }
     }
 
     private func handOver(length: Int?) {
-        guard let client, let whenOver = whenOver.take() else { return }
+        guard let loop, let whenOver = whenOver.take() else { return }
         let content: [UInt8] = exchange(&self.content, with: [])
         next = whenOver(
             .collected(length: length, wanted: spool == nil ? content.count + Self.step : 0)
         )
-        next?.begin(with: UploadClient(client, of: self, spool))
-        if !content.isEmpty { next?.receive(.content(content)) }
+        next?.begin(with: UploadClient(of: self, spool, on: loop))
+        if !content.isEmpty { next?.clientSent(content) }
         ticket = nil
     }
 }
@@ -221,31 +228,28 @@ private final class WeakUpload {
 }
 
 /// A client whose body comes from a `HeldUpload`, which it keeps after the visitor has gone.
-private final class UploadClient: StreamedClient {
-    private let client: any StreamedClient
+private final class UploadClient: ClientWrapper {
+    let loop: EventLoop
     private let upload: HeldUpload
     private let spool: Spool?
 
-    init(_ client: any StreamedClient, of upload: HeldUpload, _ spool: Spool?) {
-        self.client = client
+    init(of upload: HeldUpload, _ spool: Spool?, on loop: EventLoop) {
         self.upload = upload
         self.spool = spool
+        self.loop = loop
     }
 
-    deinit { upload.letGo() }
+    var client: (any Client)? {
+        get { upload.client }
+        set { upload.client = newValue }
+    }
 
-    var loop: EventLoop { client.loop }
-    var departure: ClientEnd? { upload.departure }
-    var takesDirectContent: Bool { client.takesDirectContent }
-    var directSocket: Int32? { client.directSocket }
+    var departure: ClientEnd? { upload.departure?.end }
 
-    func flush() { client.flush() }
-
-    func perform(_ action: StreamedExchange.Action) {
-        guard let spool, case .want(let count) = action else { return client.perform(action) }
-        spool.want(count)
-        // Tells the connection that its request still makes progress.
-        client.perform(.want(0))
+    func want(_ count: Int) {
+        spool?.want(count)
+        // With a spool, the connection only learns that its request still makes progress.
+        client?.want(spool == nil ? count : 0)
     }
 }
 

@@ -3,6 +3,7 @@
 import Determinism
 import GatewayCluster
 import HTTP1
+import HTTPClient
 import Memberlist
 import Messaging
 import Reactor
@@ -12,14 +13,14 @@ import ServiceRouting
 ///
 /// The call's events come on the member's traffic thread. If that is this loop, as always with one
 /// such thread, the request never changes threads.
-final class LaneTransport: RequestTransport {
+final class LaneTransport: Transport {
     /// How long a lane may take to send what it was given; a cancelled call is not sent.
     private static let sendTime: Duration = .milliseconds(250)
 
     private let loop: EventLoop
     private var lastWrite: Instant
-    /// `nil` after the last event.
-    private var listener: (any TransportListener)?
+    /// `nil` once the attempt has ended.
+    private var exchange: Exchange?
     private var call: (handle: CallHandle, address: LoopAddress)?
     private var sender = ProxyFrameSender(window: TransportLimits.window)
     private var reader: ProxyFrameReader
@@ -34,16 +35,15 @@ final class LaneTransport: RequestTransport {
         to member: String,
         _ attempt: ServiceRoute.Attempt?,
         by node: any ClusterNode,
-        on loop: EventLoop,
-        for listener: any TransportListener
+        for exchange: Exchange
     ) throws(TransportFailure) {
         isSending = head.length != .none
         guard let frames = ProxyFrameWriter.request(head, isWhole: !isSending) else {
             throw .headTooLarge
         }
-        self.loop = loop
-        lastWrite = loop.now
-        self.listener = listener
+        loop = exchange.loop
+        lastWrite = exchange.loop.now
+        self.exchange = exchange
         awaitsUpgrade = head.isUpgrade
         reader = ProxyFrameReader(
             head.isUpgrade ? .responseToUpgrade : .response(isToHead: head.method == .head)
@@ -73,7 +73,7 @@ final class LaneTransport: RequestTransport {
         if !excess.isEmpty { handle.perform(.write(excess, isLast: !isSending)) }
     }
 
-    // MARK: RequestTransport
+    // MARK: Transport
 
     var held: Int { sender.held }
     var hasDelivered: Bool { sender.held == 0 && loop.now - lastWrite >= Self.sendTime }
@@ -99,6 +99,7 @@ final class LaneTransport: RequestTransport {
         close()
     }
 
+    /// Gives up a member that does not answer; see `CallHandle.Action.withdraw`.
     func withdraw(evenIfSent: Bool) { call?.handle.perform(.withdraw(evenIfSent: evenIfSent)) }
 
     func passed(_ count: Int) {}
@@ -106,48 +107,53 @@ final class LaneTransport: RequestTransport {
     // MARK: Events of the call
 
     private func receive(_ event: CallEvent) {
-        guard let listener else { return }
+        guard let exchange else { return }
         switch event {
         case .reply(.ok, let body, let isStreamed): read(body, isLast: !isStreamed)
-        case .reply(let status, _, _): end(with: .failed(.rejected(status)))
+        case .reply(let status, _, _): fail(.rejected(status))
         case .body(let bytes, let isLast):
             flow.receive(bytes.count)
             read(bytes, isLast: isLast)
         case .taken(let count):
             sender.taken(count)
             send()
-            listener.receive(.room)
+            exchange.upstreamTook(count)
         case .stopped:
             sender = ProxyFrameSender(window: TransportLimits.window)
-            listener.receive(.stopped)
-        case .ended(.cancelled) where awaitsUpgrade: end(with: .failed(.upgradeUnknown))
-        case .ended(let failure): end(with: .failed(.ended(failure)))
+            exchange.stopSending()
+        case .ended(.cancelled) where awaitsUpgrade: fail(.upgradeUnknown)
+        case .ended(let failure): fail(.ended(failure))
         }
     }
 
     private func read(_ bytes: [UInt8], isLast: Bool) {
         do throws(ProxyFault) {
             reader.receive(bytes)
-            while listener != nil, let event = try reader.next() { receive(event) }
-            if isLast, listener != nil { try reader.finish() }
+            while exchange != nil, let event = try reader.next() { receive(event) }
+            if isLast, exchange != nil { try reader.finish() }
         } catch {
             call?.handle.perform(.cancel(.failed))
-            end(with: .failed(.malformed))
+            fail(.malformed)
         }
+        if let exchange { exchange.flush() }
         giveCredit()
     }
 
     private func receive(_ event: ProxyEvent) {
+        guard let exchange else { return }
         switch event {
-        case .proceed: listener?.receive(.proceed)
+        case .proceed: exchange.proceed()
         case .response(let head):
             awaitsUpgrade = false
-            listener?.receive(.response(head))
+            exchange.respond(head)
         case .content(let content):
             flow.forward(content.count)
-            listener?.receive(.content(content))
-        case .end(let trailers): end(with: .end(trailers: trailers))
-        case .refusal(let refusal): end(with: .failed(.refused(refusal)))
+            exchange.pass(content.span)
+        case .end(let trailers):
+            // The application may have answered without the rest of the request.
+            if isSending { cancel() } else { close() }
+            exchange.complete(with: trailers)
+        case .refusal(let refusal): fail(.refused(refusal))
         case .request: break
         }
     }
@@ -165,15 +171,14 @@ final class LaneTransport: RequestTransport {
         call.handle.perform(.consume(count))
     }
 
-    private func end(with event: TransportEvent) {
-        let listener: (any TransportListener)? = listener
-        // The application may have answered without the rest of the request.
-        if case .end = event, !isSending { close() } else { cancel() }
-        listener?.receive(event)
+    private func fail(_ failure: TransportFailure) {
+        let exchange: Exchange? = exchange
+        cancel()
+        exchange?.fail(failure)
     }
 
     private func close() {
-        listener = nil
+        exchange = nil
         if let call = call.take() { loop.dismiss(call.address) }
     }
 }

@@ -2,15 +2,16 @@
 
 import GatewayRequests
 import HTTP1
+import HTTPServer
 import Memberlist
 import Messaging
 import Reactor
 import ServiceRouting
 
-/// Makes a request of a member's call, for an `ApplicationTransport`, and frames of its response.
+/// The `Client` of a request that comes in a member's call; it makes frames of the response.
 ///
 /// It stays on the traffic thread of that member, and so do its connections to the application.
-final class ProxyEgress: TransportListener {
+final class ProxyEgress: Client, TurnHandler {
     private enum Reply {
         /// Can go to opening, begun, over.
         case awaited
@@ -25,20 +26,21 @@ final class ProxyEgress: TransportListener {
     private let target: ServiceCall.Target
     private let applications: any Applications
     private let counts: ProxyCounts
-    private let loop: EventLoop
+    let loop: EventLoop
     private let openRequests: OpenRequests
+    /// Has a stop wait for as long as this object exists.
     private var ticket: OpenRequests.Ticket?
     private var client: StreamEnding.Client = .other
     private var address: LoopAddress?
-    private var transport: ApplicationTransport?
+    /// `nil` after its last call.
+    private var exchange: Exchange?
     private var reader = ProxyFrameReader(.request)
     private var flow = FlowCredit()
     private var reply: Reply = .awaited
     private var sender = ProxyFrameSender(window: TransportLimits.window)
     /// Bytes of the response's content for which the application has got no new credit.
     private var unconsumed: Int = 0
-    /// How long the request may still take to the application once its call has ended.
-    private var lingerTime: Duration = .zero
+    private var isScheduled: Bool = false
 
     private init(
         _ call: IncomingCall,
@@ -86,10 +88,7 @@ final class ProxyEgress: TransportListener {
         case .taken(let count):
             sender.taken(count)
             flush()
-        case .stopped, .ended:
-            guard case .awaited = reply, let transport else { return close() }
-            reply = .over
-            loop.wait(until: { transport.hasDelivered }, atMost: lingerTime, then: close)
+        case .stopped, .ended: close(after: .closed)
         case .reply: break
         }
     }
@@ -111,32 +110,24 @@ final class ProxyEgress: TransportListener {
         case .request(let head): begin(head)
         case .content(let content):
             flow.forward(content.count)
-            transport?.write(Array(content))
-        case .end(let trailers): transport?.finish(trailers: trailers)
+            exchange?.clientSent(Array(content))
+        case .end(let trailers): exchange?.clientEnded(trailers: trailers)
         case .proceed, .response, .refusal: break
         }
     }
 
     private func begin(_ head: ClientRequest) {
-        ticket = openRequests.add(head, from: .members)
+        ticket = openRequests.add(head.method, from: .members)
         client = StreamEnding.Client(of: head)
-        // Only a visitor's request has a host. A safe one may have gone on to another instance.
-        if head.contains(.host), !head.method.isIdempotent || head.length != .none {
-            lingerTime = TransportLimits.lingerTime(of: head.method)
-        }
         do throws(ProxyRefusal) {
-            transport = try ApplicationTransport(
-                head,
-                from: caller,
-                to: target,
-                among: applications,
-                on: loop,
-                for: self
-            )
+            let use: ApplicationUse = try applications.use(target, for: caller)
+            let exchange: Exchange = ExchangePool.exchange(among: applications.loops)
+            self.exchange = exchange
+            exchange.open(head, of: self, use)
         } catch {
             return refuse(error)
         }
-        guard head.expectsContinue else { return }
+        guard head.expectsContinue, !isOver else { return }
         reply = .begun
         call.perform(.share(target.service.text))
         call.perform(.reply(.ok, body: ProxyFrameWriter.proceed, isStreamed: true))
@@ -147,44 +138,84 @@ final class ProxyEgress: TransportListener {
         call.perform(.consume(count))
     }
 
-    // MARK: Events of the application
+    // MARK: Client
 
-    var takesDirectContent: Bool { false }
-    var responseSocket: Int32? { nil }
-
-    func receive(_ event: TransportEvent) {
-        guard !isOver else { return }
-        switch event {
-        case .whole(let head, let content):
-            begin(head)
-            sender.add(content)
-            sender.close(with: ProxyFrameWriter.end())
-        case .room:
-            flow.sent(flow.unsent - (transport?.held ?? 0))
-            giveCredit()
-        case .response(let head):
-            ticket.follow(head, to: client)
-            begin(head)
-        case .content(let content):
-            unconsumed += content.count
-            sender.add(Array(content))
-            // Pieces that wait together are copied once more.
-            if case .begun = reply { flush() }
-        case .end(let trailers): sender.close(with: ProxyFrameWriter.end(trailers))
-        case .failed(.refused(let refusal)): refuse(refusal)
-        case .failed: giveUp()
-        case .proceed, .stopped, .passed: break
-        }
+    /// The caller gets credit for what has left this node, whatever the exchange asks for.
+    func want(_ count: Int) {
+        flow.sent(flow.unsent - (exchange?.held ?? 0))
+        giveCredit()
     }
 
-    private func begin(_ head: ResponseHead) {
+    func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
+        guard send(head) else { return }
+        sender.add(Array(content))
+        end(trailers: HeaderFields())
+    }
+
+    func begin(_ head: ResponseHead) -> Bool {
+        ticket.follow(head, to: client)
+        return send(head)
+    }
+
+    func upgrade(_ head: ResponseHead, idle: Duration) {
+        let former: Exchange? = exchange
+        guard !begin(head) else { return }
+        // An upgrade cannot tell its exchange that it was the last call.
+        loop.atEndOfTurn { former?.clientLeft(ClientDeparture(.stopped)) }
+    }
+
+    func write(_ content: borrowing Span<UInt8>) {
+        guard !isOver, !content.isEmpty else { return }
+        unconsumed += content.count
+        flushLater()
+        guard case .begun = reply else { return sender.add(Array(content)) }
+        if let frame = sender.frame(orAdd: content) { call.perform(.write(frame, isLast: false)) }
+    }
+
+    func passed(_ count: Int) {}
+
+    func end(trailers: HeaderFields) {
+        exchange = nil
+        sender.close(with: ProxyFrameWriter.end(trailers))
+        flushLater()
+    }
+
+    /// Only the caller's node makes responses of its own.
+    func respond(_ response: Response) { fail() }
+
+    func fail() { fail(.ended(.cancelled)) }
+
+    /// A last call, which tells the caller why if the response has not begun.
+    func fail(_ failure: TransportFailure) {
+        exchange = nil
+        guard !isOver else { return }
+        if case .refused(let refusal) = failure { refuse(refusal) } else { giveUp() }
+    }
+
+    /// Returns false if the head is too large for a frame.
+    private func send(_ head: ResponseHead) -> Bool {
         guard let frame = ProxyFrameWriter.response(head) else {
             counts.broken.increment()
-            return refuse(.largeHead)
+            fail(.refused(.largeHead))
+            return false
         }
-        guard case .begun = reply else { return reply = .opening(frame) }
-        call.perform(.write(frame, isLast: false))
-        sender.count(frame.count)
+        flushLater()
+        if case .begun = reply {
+            call.perform(.write(frame, isLast: false))
+            sender.count(frame.count)
+        } else {
+            reply = .opening(frame)
+        }
+        return true
+    }
+
+    private func flushLater() {
+        if !Swift.exchange(&isScheduled, with: true) { loop.atEndOfTurn(for: self) }
+    }
+
+    func turnEnds() {
+        isScheduled = false
+        flush()
     }
 
     /// Sends as much as there is room for.
@@ -208,7 +239,7 @@ final class ProxyEgress: TransportListener {
         let sent: Int = unconsumed - sender.held
         guard sent > 0 else { return }
         unconsumed -= sent
-        transport?.consume(sent)
+        exchange?.clientTook(sent)
     }
 
     // MARK: The end
@@ -230,10 +261,10 @@ final class ProxyEgress: TransportListener {
         close()
     }
 
-    private func close() {
+    private func close(after end: ClientEnd = .malformed) {
         reply = .over
-        ticket = nil
-        transport.take()?.cancel()
+        let former: Exchange? = exchange.take()
+        former?.clientLeft(ClientDeparture(end, charges: [self]))
         address.take().map(loop.dismiss)
     }
 }

@@ -38,8 +38,11 @@ enum StreamEnding: Equatable, Sendable {
 
 extension OpenRequests {
     /// Counts a request to an application.
-    func add(_ head: ClientRequest, from source: Source) -> Ticket {
-        add(head.method == .get || head.method == .head ? .transfer : .change, from: source)
+    func add(_ method: HTTPMethod, from source: Source) -> Ticket {
+        switch method {
+        case .get, .head: add(.transfer, from: source)
+        default: add(.change, from: source)
+        }
     }
 }
 

@@ -29,16 +29,24 @@ struct WebSocketClose {
     /// Whether `place` will never return an index, so that there is no reason to wait for one.
     var isOver: Bool { position == .over }
 
+    /// Asks for the close frame; returns whether its place is now.
+    mutating func want() -> Bool {
+        isWanted = true
+        guard position == .start else { return false }
+        position = .over
+        return true
+    }
+
     /// Follows the server's bytes; returns the index before which `frame` goes, once.
-    mutating func place(inServers bytes: ArraySlice<UInt8>) -> Int? {
-        var index: Int = bytes.startIndex
+    mutating func place(inServers bytes: borrowing Span<UInt8>) -> Int? {
+        var index: Int = 0
         while !isOver {
             if isWanted, position == .start {
                 position = .over
                 return index
             }
-            guard index < bytes.endIndex else { break }
-            index += advance(over: bytes[index], of: bytes.endIndex - index)
+            guard index < bytes.count else { break }
+            index += advance(over: bytes[index], of: bytes.count - index)
         }
         return nil
     }

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Reactor
+import ServiceRouting
+import Synchronization
+
+/// The exchanges of one loop: those with a request, and some that wait for the next.
+final class ExchangePool: LoopGuest {
+    /// Beyond so many idle exchanges, the memory of a crowd that has left goes back to the system.
+    private static let spareLimit: Int = 256
+
+    private(set) var all: [Exchange?] = []
+    private var free: [Int] = []
+
+    /// An exchange for a new request on the calling loop, which `loops` search from now on.
+    static func exchange(among loops: TrafficLoops) -> Exchange {
+        guard let loop = EventLoop.current else { preconditionFailure("a request outside a loop") }
+        if let pool = loop.guest(Self.self) { return pool.take(on: loop, loops) }
+        let pool = ExchangePool()
+        loop.host(pool)
+        return pool.take(on: loop, loops)
+    }
+
+    /// Reuses an exchange only if nothing else refers to it, such as a timer of its last request.
+    private func take(on loop: EventLoop, _ loops: TrafficLoops) -> Exchange {
+        let number: Int = free.popLast() ?? all.count
+        if number == all.count { all.append(nil) }
+        if isKnownUniquelyReferenced(&all[number]), let spare = all[number] { return spare }
+        loops.add(loop)
+        let exchange = Exchange(number, of: self, on: loop)
+        all[number] = exchange
+        return exchange
+    }
+
+    func takeBack(_ exchange: Exchange) {
+        guard exchange.number < all.count else { return }
+        if free.count >= Self.spareLimit { all[exchange.number] = nil }
+        free.append(exchange.number)
+    }
+
+    func loopEnds() { (all, free) = ([], []) }
+}
+
+/// The loops that carry a node's requests and forwarded connections.
+///
+/// Requests register nowhere. Rare work, such as a drain, has each loop look through its own.
+package final class TrafficLoops: Sendable {
+    /// Calls `finish` when the last loop has let go of it, also one that has ended.
+    private final class Search<Found: Sendable>: Sendable {
+        let found = Mutex<[Found]>([])
+        let finish: @Sendable ([Found]) -> Void
+
+        init(_ finish: @escaping @Sendable ([Found]) -> Void) { self.finish = finish }
+
+        deinit { finish(found.withLock { $0 }) }
+    }
+
+    private let remotes = Mutex<[LoopRemote]>([])
+
+    package init() {}
+
+    func add(_ loop: EventLoop) {
+        let remote: LoopRemote = loop.remote
+        remotes.withLock { if !$0.contains(where: { $0 === remote }) { $0.append(remote) } }
+    }
+
+    /// Calls `finish` with the attempts that have no response yet, on any thread.
+    func findAwaitedAttempts(then finish: @escaping @Sendable ([ServiceRoute.Attempt]) -> Void) {
+        let search = Search(finish)
+        post { loop in
+            let attempts: [ServiceRoute.Attempt] = Self.watchers(on: loop).compactMap(
+                \.awaitedAttempt
+            )
+            search.found.withLock { $0 += attempts }
+        }
+    }
+
+    /// Interrupts each attempt without a response for which there is a `failure`.
+    func interrupt(
+        isCertain: Bool,
+        after failure: @escaping @Sendable (ServiceRoute.Attempt) -> AttemptFailure?
+    ) {
+        post { loop in
+            for watcher in Self.watchers(on: loop) {
+                guard let failure = watcher.awaitedAttempt.flatMap(failure) else { continue }
+                watcher.interrupt(after: failure, isCertain: isCertain)
+            }
+        }
+    }
+
+    /// Gives a notice to those requests and connections at an application that it `concerns`.
+    func tell(
+        _ notice: Application.Notice,
+        at application: Application,
+        if concerns: @escaping @Sendable (Application.Use) -> Bool
+    ) {
+        post { loop in
+            let users: [any ApplicationUser] =
+                Self.exchanges(on: loop) + Self.ends(on: loop).compactMap { $0 as? ForwardEgress }
+            for user in users where user.use(of: application).map(concerns) == true {
+                user.receive(notice)
+            }
+        }
+    }
+
+    private func post(_ job: @escaping @Sendable (EventLoop) -> Void) {
+        for remote in remotes.withLock({ $0 }) { remote.post { job($0) } }
+    }
+
+    private static func watchers(on loop: EventLoop) -> [any AttemptWatcher] {
+        exchanges(on: loop) + ends(on: loop).compactMap { $0 as? ForwardIngress }
+    }
+
+    private static func exchanges(on loop: EventLoop) -> [Exchange] {
+        loop.guest(ExchangePool.self)?.all.compactMap(\.self) ?? []
+    }
+
+    private static func ends(on loop: EventLoop) -> [any ForwardEnd] {
+        loop.guest(ForwardedConnections.self).map { Array($0.ends.values) } ?? []
+    }
+}
