@@ -59,6 +59,22 @@ package struct HTTPLimits: Equatable, Sendable {
     package init() {}
 }
 
+/// Those of the limits that the reader of a head needs.
+package struct HeadLimits: Equatable, Sendable {
+    let firstLineBytes: Int
+    let fields: Int
+    let fieldBytes: Int
+    let allowsLooseTargets: Bool
+    /// Whether the head is a response's, whose flaws pass as with `HTTPLimits.isLenient`.
+    let isOfResponse: Bool
+
+    package init(_ limits: borrowing HTTPLimits) {
+        firstLineBytes = limits.requestLineBytes
+        (fields, fieldBytes) = (limits.fields, limits.fieldBytes)
+        (allowsLooseTargets, isOfResponse) = (limits.allowsLooseTargets, limits.isLenient)
+    }
+}
+
 /// The limits of all connections, stored once.
 package final class SharedLimits: Sendable {
     package let values: HTTPLimits

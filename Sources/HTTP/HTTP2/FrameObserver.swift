@@ -15,10 +15,10 @@ final class FrameObserver {
         var unannounced: RequestSummary? = RequestSummary()
     }
 
-    private let limits: HTTPLimits
+    private let limits: HeadLimits
     private var now: Instant = .origin
     /// The header block that is arriving; a connection has one at a time.
-    private var block = FieldBlock()
+    private var block: FieldBlock
     private var blockStream: StreamID = 0
     private var work: Int = 0
     private var priorityFrames: Int = 0
@@ -34,7 +34,10 @@ final class FrameObserver {
     var unsentCount: Int = 0
     var events: [HTTP2Connection.Event] = []
 
-    init(limits: HTTPLimits) { self.limits = limits }
+    init(limits: HTTPLimits) {
+        self.limits = HeadLimits(limits)
+        block = FieldBlock(within: self.limits)
+    }
 
     func beginReading(at now: Instant) {
         self.now = now
@@ -137,12 +140,12 @@ final class FrameObserver {
         if let stream = streams[blockStream], stream.unannounced != nil {
             stream.unannounced = block.summary
         }
-        block = FieldBlock()
+        block = FieldBlock(within: limits)
     }
 
     private func add(_ name: FieldBlock.Bytes, _ value: FieldBlock.Bytes) -> Int32 {
         work += name.count + value.count
-        guard block.add(name, value, within: limits) else {
+        guard block.add(name, value) else {
             dropBlock()
             return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE.rawValue
         }
@@ -193,7 +196,7 @@ final class FrameObserver {
         }
         ignorePriority(of: id, in: session)
         do throws(FieldBlock.Failure) {
-            let head: RequestHead = try block.head(hasBody: hasBody, within: limits)
+            let head: RequestHead = try block.head(hasBody: hasBody)
             events.append(.request(id, head, hasBody: hasBody))
         } catch {
             guard case .refused(let fault) = error else { return refuse(id, in: session) }

@@ -4,7 +4,7 @@ package import HTTP1
 
 /// Carries one attempt of a request to an application, on the loop that has begun it.
 ///
-/// A call only appends bytes, and never calls back. After `cancel`, and after the end or the failure
+/// A call only appends bytes, and never calls back. After `cancel`, and after the end or failure
 /// of the response, the caller must let go: a connection is also the transport of its next request.
 package protocol Transport: AnyObject {
     /// Bytes of the request's body that were written and have not left this node.

@@ -33,7 +33,7 @@ package final class UpstreamClient: Sendable {
     ///
     /// The request must have a `Host`. The listener is not called from within this call.
     package func begin(
-        _ request: ClientRequest,
+        _ request: consuming ClientRequest,
         on loop: EventLoop,
         for listener: any UpstreamListener
     )

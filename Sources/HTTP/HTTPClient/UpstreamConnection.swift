@@ -7,9 +7,6 @@ import Synchronization
 import TLS
 
 /// One connection to the upstream: its socket, its HTTP state, and its current request.
-///
-/// The upstream is the application beside this node. `UpstreamPool` makes and keeps the
-/// connections.
 final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, TurnHandler {
     /// All that belongs to one request, so that one assignment forgets it.
     private struct Current {
@@ -18,6 +15,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         /// `nil` unless it may be sent again, or is a step of a login.
         var request: ClientRequest?
         var mayRetry: Bool = false
+        var isLogin: Bool = false
         /// Whether the head of the final response has come.
         var hasHead: Bool = false
         var owesFlush: Bool = false
@@ -70,7 +68,11 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     // MARK: The request
 
     /// Sends `request`; the connection must be idle.
-    func begin(_ request: ClientRequest, _ listener: any UpstreamListener, isRetried: Bool) {
+    func begin(
+        _ request: consuming ClientRequest,
+        _ listener: any UpstreamListener,
+        isRetried: Bool
+    ) {
         current.listener = listener
         scheduleEndOfTurn()
         guard purpose == .proxy || purpose == .check else { return }
@@ -78,10 +80,9 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         current.mayRetry =
             upstream.shared.settings.retries && !isRetried && request.method.isIdempotent
             && request.hasNoContent
-        if current.mayRetry || login != .absent || request.logsInConnection {
-            current.request = request
-        }
+        current.isLogin = login != .absent || request.logsInConnection
         machine.send(request, at: now)
+        if current.mayRetry || current.isLogin { current.request = consume request }
     }
 
     var held: Int { current.untaken }
@@ -90,10 +91,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
 
     func write(_ content: [UInt8]) {
         // The few bytes of a TCP check always fit, and a failure shows in the next read.
-        if purpose == .tcpCheck {
-            _ = content.withUnsafeBytes { try? socket.write($0) }
-            return
-        }
+        if purpose == .tcpCheck { return content.withUnsafeBytes { _ = try? socket.write($0) } }
         current.untaken += content.count
         machine.write(content, at: now)
         scheduleEndOfTurn()
@@ -276,17 +274,13 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     }
 
     private func flush() {
-        var budget = Self.bytesPerTurn
-        while machine.unsentCount > 0, budget > 0 {
-            switch machine.withUnsent({ try? tls?.write($0, $1) ?? socket.write($0, $1) }) {
-            case .bytes(let count):
-                machine.sent(count, at: now)
-                budget -= count
-            case .wouldBlock: budget = 0
-            case nil: machine.cannotWrite(at: now)
+        let sent: Int = machine.write(atMost: Self.bytesPerTurn, at: now) {
+            switch try? tls?.write($0, $1) ?? socket.write($0, $1) {
+            case .bytes(let count): count
+            case .wouldBlock: 0
+            case nil: nil
             }
         }
-        let sent = machine.takeSentContent()
         guard sent > 0 else { return }
         current.untaken -= sent
         listenerWithNews()?.upstreamTook(sent)
@@ -303,13 +297,14 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
             listener.flush()
         }
         guard !isClosed else { return }
-        switch machine.demand.ending {
+        let (demand, deadline) = machine.endTurn(isHeldBack: isHeldBack, at: now)
+        switch demand.ending {
         case .none: break
         case .sending: shutDown()
         case .both: return close()
         }
-        watch()
-        arm()
+        watch(demand)
+        if let deadline, !isClosed { arm(deadline) }
     }
 
     /// Ends the bytes of another protocol; those of the upstream may go on.
@@ -328,18 +323,14 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     }
 
     private func drain() {
-        while !isClosed {
-            machine.holdBack(isHeldBack, at: now)
-            guard !isHeldBack, let event = machine.next(at: now) else { return }
-            handle(event)
-        }
+        while !isClosed, !isHeldBack, let event = machine.next(at: now) { handle(event) }
     }
 
     private func handle(_ event: ClientEvent) {
         switch event {
         case .interim(let head): listenerWithNews()?.upstreamSent(interim: head)
         case .head(let head, let body):
-            if let request = current.request { login.note(head, to: request) }
+            if current.isLogin, let request = current.request { login.note(head, to: request) }
             current.hasHead = true
             listenerWithNews()?.upstreamSent(head, body: body)
         case .body(let content): deliver(content.span)
@@ -364,13 +355,11 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         upstream.retry(request, listener)
     }
 
-    private func watch() {
-        let demand = machine.demand
-        var wanted: Interest = []
-        if demand.reads { wanted.insert(.read) }
-        if demand.writes { wanted.insert(.write) }
+    private func watch(_ demand: SocketDemand) {
+        // Raw values, because the generic methods of `OptionSet` are slow across targets.
+        let reads: Interest.RawValue = demand.reads ? Interest.read.rawValue : 0
         do throws(Errno) {
-            try watch(wanted)
+            try watch(Interest(rawValue: reads | (demand.writes ? Interest.write.rawValue : 0)))
         } catch {
             // epoll has no room for the socket, so that its events would be missed.
             // Not `unreachable`, which promises that the upstream has not seen the request.
@@ -380,7 +369,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     }
 
     private func watch(_ wanted: Interest) throws(Errno) {
-        guard wanted != watched else { return }
+        guard wanted.rawValue != watched?.rawValue else { return }
         if watched != nil {
             try upstream.loop.modify(socket.number, for: wanted)
         } else {
@@ -390,11 +379,8 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         watched = wanted
     }
 
-    // MARK: Time
-
     /// Sets the timer for the next deadline; one that is too early stays, and is set again later.
-    private func arm() {
-        guard let next = machine.nextDeadline else { return }
+    private func arm(_ next: Instant) {
         if let timer {
             guard next < timer.instant else { return }
             upstream.loop.cancel(timer.id)

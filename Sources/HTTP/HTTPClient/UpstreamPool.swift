@@ -48,7 +48,7 @@ final class UpstreamPool {
 
     /// `request` must have a `Host`.
     func start(
-        _ request: ClientRequest,
+        _ request: consuming ClientRequest,
         for purpose: RequestPurpose,
         _ listener: any UpstreamListener
     ) -> any Transport {

@@ -82,8 +82,8 @@ import Wire
         let head = try PublicFrontend(PublicSettings(), isSecure: false).head(of: request)
         #expect(head.fields["Upgrade"] == left && head.isUpgrade == (left != nil))
         let unfiltered = ClientRequest(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
-        let admitted = try backend().admit(unfiltered, from: "old")
-        #expect(admitted.request.fields["Upgrade"] == left)
+        let admitted = try backend().admitted(unfiltered, from: "old")
+        #expect(admitted.fields["Upgrade"] == left)
     }
 
     @Test(arguments: [(nil, 502), ("h2c", 502), ("chat, h2c", 502), ("Chat/2", 101)])
@@ -129,9 +129,9 @@ import Wire
             var fields: HeaderFields = Self.fields(Self.all)
             if isVisitor { fields.append("Host", "shop.test") }
             let admitted = try backend(paths: paths)
-                .admit(ClientRequest(.get, "/a", fields: fields), from: "old")
+                .admitted(ClientRequest(.get, "/a", fields: fields), from: "old")
             let ofPaths: [String] = isVisitor || !paths.isEmpty ? [] : Self.ofPaths
-            #expect(passed(admitted.request.fields) == Self.ofProxies + ofPaths + Self.harmless)
+            #expect(passed(admitted.fields) == Self.ofProxies + ofPaths + Self.harmless)
         }
     }
 
@@ -147,7 +147,7 @@ import Wire
             var fields: HeaderFields = ["Authorization": "NTLM x", "X-Forwarded-For": address]
             if let connection { fields.append("Pingd-Login", connection) }
             let head = ClientRequest(.get, "/", fields: fields)
-            return try #require(try backend.admit(head, from: member).request.loginOwner)
+            return try #require(try backend.admitted(head, from: member).loginOwner)
         }
         #expect(Set(owners).count == clients.count)
     }
@@ -168,5 +168,13 @@ import Wire
         _ = calls.call(OutgoingCall("node2", "pingd.proxy", body: frames, timeout: nil)) { _ in }
         try eventually { seen.value != nil }
         #expect(seen.value == ["Sum: own"])
+    }
+}
+
+extension ProxyBackend {
+    fileprivate func admitted(_ head: ClientRequest, from caller: String) throws -> ClientRequest {
+        var request = head
+        _ = try admit(&request, from: caller)
+        return request
     }
 }

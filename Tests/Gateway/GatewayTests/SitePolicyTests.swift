@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test func `a body that is held stays for another instance at any size`() {
-        var body = KeptBody(held: 3 * KeptBody.limit)
+        let body = KeptBody(held: 3 * KeptBody.limit)
         let piece = [UInt8](repeating: 1, count: KeptBody.limit)
         let results = (0..<5).map { _ in body.add(piece) }
         #expect(results == [true, true, true, true, false])

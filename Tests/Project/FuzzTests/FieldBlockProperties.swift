@@ -14,10 +14,10 @@ enum FieldBlockProperties {
         }
         var limits = HTTPLimits()
         (limits.fields, limits.fieldBytes, limits.requestLineBytes) = (8, 200, 100)
-        var block = FieldBlock()
+        var block = FieldBlock(within: HeadLimits(limits))
         for field in fields {
             let goesOn: Bool = field.name.withUnsafeBufferPointer { name in
-                field.value.withUnsafeBufferPointer { block.add(name, $0, within: limits) }
+                field.value.withUnsafeBufferPointer { block.add(name, $0) }
             }
             guard goesOn else { return }
         }
@@ -27,7 +27,7 @@ enum FieldBlockProperties {
         )
         for hasBody in [false, true] {
             var block = block
-            guard let head = try? block.head(hasBody: hasBody, within: limits) else { continue }
+            guard let head = try? block.head(hasBody: hasBody) else { continue }
             try check(head, of: fields, limits)
         }
     }

@@ -82,7 +82,6 @@ extension ClientConnection {
             guard interimCount <= limits.interimResponses else {
                 throw .interimResponses(limit: limits.interimResponses)
             }
-            parser = ResponseParser()
             since = now
             return .interim(head)
         }
@@ -151,7 +150,7 @@ extension ClientConnection {
         since = now
         input.removeAll(keepingCapacity: input.capacity <= limits.readAheadBytes)
         consumed = 0
-        reader = BodyDecoder(.none)
+        if !trailers.isEmpty { reader = BodyDecoder(.none) }
         return .end(trailers: trailers)
     }
 
@@ -176,6 +175,12 @@ extension ClientConnection {
             writes: !output.isEmpty,
             ending: hasEndedUpgrade && output.isEmpty ? .sending : .none
         )
+    }
+
+    /// Takes `holdBack`, and tells what the connection needs until the next turn.
+    package mutating func endTurn(isHeldBack: Bool, at now: Instant) -> (SocketDemand, Instant?) {
+        holdBack(isHeldBack, at: now)
+        return (demand, nextDeadline)
     }
 
     /// Most bytes of input that may wait; a whole head must fit.

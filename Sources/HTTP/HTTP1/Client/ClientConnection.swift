@@ -86,7 +86,6 @@ package struct ClientConnection: ~Copyable, Sendable {
         precondition(isIdle, "a connection that is busy")
         assert(request.isValid, "a request that cannot be sent")
         phase = .head
-        parser = ResponseParser()
         isToHead = request.method == .head
         timeout = request.timeout
         upgradeOffer = UpgradeOffer(request[.upgrade])
@@ -221,6 +220,28 @@ package struct ClientConnection: ~Copyable, Sendable {
     /// The connection is broken, which fails the current request.
     package mutating func receiveBreak() {
         if isBusy { failure = .closed } else { phase = .closed }
+    }
+
+    /// Writes about `budget` bytes at most, and returns `takeSentContent()`.
+    ///
+    /// `write` gets the parts of `withUnsent`, and returns how many bytes the socket has taken, or
+    /// `nil` if it takes no more.
+    package mutating func write(
+        atMost budget: Int,
+        at now: Instant,
+        _ write: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Int?
+    ) -> Int {
+        var left: Int = budget
+        while !output.isEmpty, left > 0 {
+            switch output.withNext(write) {
+            case nil: cannotWrite(at: now)
+            case 0?: left = 0
+            case let count?:
+                sent(count, at: now)
+                left -= count
+            }
+        }
+        return takeSentContent()
     }
 
     /// The socket has taken `count` bytes of `withUnsent`.

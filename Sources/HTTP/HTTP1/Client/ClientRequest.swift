@@ -78,6 +78,12 @@ package struct ClientRequest: Sendable {
         if added.roles.meets(roles) { added = added.without(roles) }
     }
 
+    /// Adds the fields, and makes `room` for as many bytes of further ones.
+    package mutating func add(_ own: HeaderFields, room: Int) {
+        if added.isEmpty { added = own } else { added.append(contentsOf: own) }
+        added.reserve(room)
+    }
+
     package func contains(_ token: FieldToken) -> Bool {
         added.contains(token) || received.contains(token, except: dropped)
     }

@@ -190,7 +190,8 @@ struct BodyDecoder: Equatable, Sendable {
             guard trailerFields <= limits.fields else {
                 throw .tooManyFields(limit: limits.fields)
             }
-            let field = try FieldLine(bytes, line)
+            let colon: Int = bytes.first(ASCII.colon, from: line.lowerBound, to: line.upperBound)
+            let field = try FieldLine(bytes, line, colon: colon)
             if keepsTrailers { trailers.append(field, of: bytes) }
             return count
         }

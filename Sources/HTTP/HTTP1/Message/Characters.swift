@@ -6,12 +6,17 @@ package enum ASCII {
     static let lineFeed: UInt8 = 0x0A
     static let carriageReturn: UInt8 = 0x0D
     static let space: UInt8 = 0x20
+    static let colon: UInt8 = 0x3A
     static let delete: UInt8 = 0x7F
 
     @inline(__always)
     static func lowercased(_ byte: UInt8) -> UInt8 {
         byte &- 0x41 < 26 ? byte | 0x20 : byte
     }
+
+    /// A space or a tab.
+    @inline(__always)
+    static func isBlank(_ byte: UInt8) -> Bool { byte <= space && (byte == space || byte == tab) }
 
     /// `tchar` of RFC 9110 §5.6.2.
     @inline(__always)
@@ -70,48 +75,64 @@ struct CharacterTable: Sendable {
 
 extension Span<UInt8> {
     /// Whether the bytes in `range` are `text`.
-    func holds(_ text: StaticString, at range: Range<Int>) -> Bool {
-        guard range.count == text.utf8CodeUnitCount else { return false }
-        let wanted = UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
-        for offset in 0..<wanted.count where self[range.lowerBound + offset] != wanted[offset] {
-            return false
-        }
-        return true
-    }
-
     @inline(__always)
-    func holds(_ first: UInt8, _ second: UInt8, at index: Int) -> Bool {
-        UInt16(littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: index, as: UInt16.self))
-            == UInt16(first) | UInt16(second) << 8
+    func holds(_ text: StaticString, at range: Range<Int>) -> Bool {
+        holds(text, at: range, ignoresCase: false)
     }
 
-    /// Whether the bytes in `range` are `text`, ignoring case; `text` is in lower case.
+    /// The same, ignoring case; `text` has no other sign above `?` than letters.
+    @inline(__always)
     func holdsIgnoringCase(_ text: StaticString, at range: Range<Int>) -> Bool {
-        guard range.count == text.utf8CodeUnitCount else { return false }
-        let wanted = UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
-        for offset in 0..<wanted.count
-        where ASCII.lowercased(self[range.lowerBound + offset]) != wanted[offset] {
-            return false
+        holds(text, at: range, ignoresCase: true)
+    }
+
+    /// Compares several bytes at once; the last word may overlap the one before it.
+    @inline(__always)
+    private func holds(_ text: StaticString, at range: Range<Int>, ignoresCase: Bool) -> Bool {
+        let length: Int = text.utf8CodeUnitCount
+        guard range.upperBound &- range.lowerBound == length else { return false }
+        let own: RawSpan = bytes.extracting(range)
+        @inline(__always)
+        func agrees<Word: FixedWidthInteger & BitwiseCopyable>(at offset: Int, _ sixth: Word)
+            -> Bool
+        {
+            let wanted = UnsafeRawPointer(text.utf8Start + offset).loadUnaligned(as: Word.self)
+            let found = own.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: Word.self)
+            // Letters have bit 6, and their cases differ in bit 5.
+            return (wanted ^ found) & ~(ignoresCase ? (wanted & sixth) &>> 1 : 0) == 0
         }
-        return true
+        if length >= 8 {
+            let sixth: UInt64 = 0x4040_4040_4040_4040
+            var offset: Int = length &- 8
+            while offset > 0 {
+                guard agrees(at: offset, sixth) else { return false }
+                offset &-= 8
+            }
+            return agrees(at: 0, sixth)
+        }
+        if length >= 4 {
+            let sixth: UInt32 = 0x4040_4040
+            return agrees(at: 0, sixth) && agrees(at: length &- 4, sixth)
+        }
+        guard length >= 2 else { return length == 0 || agrees(at: 0, 0x40 as UInt8) }
+        return agrees(at: 0, 0x4040 as UInt16) && agrees(at: length &- 2, 0x4040 as UInt16)
     }
 
     /// Removes spaces and tabs from the ends of `range` (OWS, RFC 9110 §5.6.3).
     @inline(__always)
     func trimmed(_ range: Range<Int>) -> Range<Int> {
-        var start = range.lowerBound
-        var end = range.upperBound
-        while start < end, self[start] == ASCII.space || self[start] == ASCII.tab { start += 1 }
-        while start < end, self[end - 1] == ASCII.space || self[end - 1] == ASCII.tab { end -= 1 }
-        return start..<end
+        var (start, end): (Int, Int) = (range.lowerBound, range.upperBound)
+        while start < end, ASCII.isBlank(self[start]) { start &+= 1 }
+        while start < end, ASCII.isBlank(self[end &- 1]) { end &-= 1 }
+        return Range(uncheckedBounds: (start, end))
     }
 
     /// The next element of a comma-separated list, trimmed, or `nil` at the end; moves `start`
     /// behind it.
+    @inline(__always)
     func nextListElement(from start: inout Int, to end: Int) -> Range<Int>? {
         guard start <= end else { return nil }
-        var comma = start
-        while comma < end, self[comma] != UInt8(ascii: ",") { comma += 1 }
+        let comma: Int = first(UInt8(ascii: ","), from: start, to: end)
         defer { start = comma + 1 }
         return trimmed(start..<comma)
     }
@@ -119,42 +140,44 @@ extension Span<UInt8> {
     /// The index of the first control character or tab from `start` on; `end` if there is none.
     @inline(__always)
     func firstControl(from start: Int, to end: Int) -> Int {
-        let ones: UInt64 = 0x0101_0101_0101_0101
-        var index: Int = start
-        // Eight bytes at once: a subtraction sets the high bit of the first byte that is too small.
-        while index &+ 8 <= end {
-            let word = UInt64(
-                littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: index, as: UInt64.self)
-            )
-            let deletes: UInt64 = word ^ (ones &* 0x7F)
-            let found: UInt64 =
-                ((word &- ones &* 0x20) | (deletes &- ones)) & ~word & (ones &* 0x80)
-            if found != 0 { return index &+ found.trailingZeroBitCount / 8 }
-            index &+= 8
+        search(from: start, to: end) { word, ones in
+            ((word &- ones &* 0x20) | ((word ^ (ones &* 0x7F)) &- ones)) & ~word
         }
-        while index < end, self[index] >= ASCII.space, self[index] != ASCII.delete { index &+= 1 }
-        return index
     }
 
-    /// The index of the first colon, or the end of `range` without a colon.
+    /// The index of the first such byte from `start` on; `end` if there is none.
     @inline(__always)
-    func firstColon(in range: Range<Int>) -> Int {
+    func first(_ byte: UInt8, from start: Int, to end: Int) -> Int {
+        search(from: start, to: end) { word, ones in
+            let zeros: UInt64 = word ^ (ones &* UInt64(byte))
+            return (zeros &- ones) & ~zeros
+        }
+    }
+
+    /// Looks at eight bytes at once: `mark` sets the high bit of the first that is wanted.
+    ///
+    /// It does so by a subtraction, whose borrow can mark only bytes behind that one.
+    @inline(__always)
+    private func search(from start: Int, to end: Int, _ mark: (UInt64, _ ones: UInt64) -> UInt64)
+        -> Int
+    {
+        precondition(start >= 0 && end <= count, "a search beyond the bytes")
         let ones: UInt64 = 0x0101_0101_0101_0101
-        var index: Int = range.lowerBound
-        while index &+ 8 <= range.upperBound {
-            let word = UInt64(
-                littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: index, as: UInt64.self)
-            )
-            let colons: UInt64 = word ^ (ones &* 0x3A)
-            let found: UInt64 = (colons &- ones) & ~colons & (ones &* 0x80)
-            if found != 0 { return index &+ found.trailingZeroBitCount / 8 }
+        var index: Int = start
+        // A word may reach beyond `end`, but not beyond the span.
+        let stop: Int = Swift.min(end, count &- 7)
+        while index < stop {
+            let word = bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: index, as: UInt64.self)
+            let found: UInt64 = mark(UInt64(littleEndian: word), ones) & (ones &* 0x80)
+            if found != 0 { return Swift.min(end, index &+ found.trailingZeroBitCount / 8) }
             index &+= 8
         }
-        while index < range.upperBound, self[index] != UInt8(ascii: ":") { index &+= 1 }
-        return index
+        while index < end, mark(UInt64(self[index]), ones) & 0x80 == 0 { index &+= 1 }
+        return Swift.min(end, index)
     }
 
     /// Whether the bytes in `range` may be the value of a field.
+    @inline(__always)
     func isFieldValue(_ range: Range<Int>) -> Bool {
         var index: Int = firstControl(from: range.lowerBound, to: range.upperBound)
         while index < range.upperBound, self[index] == ASCII.tab {
@@ -204,13 +227,13 @@ struct LineScanner: Equatable, Sendable {
                 continue
             }
             if byte == ASCII.carriageReturn {
-                guard index + 1 < bytes.count else { break }
-                guard bytes[index + 1] == ASCII.lineFeed else { return .flaw(.bareCarriageReturn) }
+                guard index &+ 1 < bytes.count else { break }
+                guard bytes[index &+ 1] == ASCII.lineFeed else { return .flaw(.bareCarriageReturn) }
             } else if byte != ASCII.lineFeed || !isLenient {
                 return .flaw(byte == ASCII.lineFeed ? .bareLineFeed : .controlCharacter)
             }
             let line = lineStart..<index
-            lineStart = index + (byte == ASCII.lineFeed ? 1 : 2)
+            lineStart = index &+ (byte == ASCII.lineFeed ? 1 : 2)
             scanned = lineStart
             return .line(line)
         }

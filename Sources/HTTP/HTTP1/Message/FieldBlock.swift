@@ -30,9 +30,9 @@ package struct FieldBlock {
         case refused(HTTPFault)
     }
 
+    private let limits: HeadLimits
     private var storage: [UInt8] = []
     private var section = FieldSection()
-    private var facts = RequestFacts()
     // Ranges of `storage`.
     private var method: Range<Int> = 0..<0
     private var path: Range<Int> = 0..<0
@@ -46,34 +46,32 @@ package struct FieldBlock {
     /// What HTTP/1.1 finds wrong with a field; it would first look at the request line.
     private var fault: HTTPFault?
 
-    package init() {}
+    package init(within limits: HeadLimits) { self.limits = limits }
 
     /// Adds a field; returns false if the block is too far beyond the limits for a response.
     ///
     /// One byte can stand for a field of 4 KiB, so the limits must hold before the block has ended.
-    package mutating func add(_ name: Bytes, _ value: Bytes, within limits: HTTPLimits)
+    package mutating func add(_ name: Bytes, _ value: Bytes)
         -> Bool
     {
+        @inline(__always)
         func isCalled(_ text: StaticString) -> Bool { name.span.holds(text, at: name.indices) }
         let isPseudo: Bool = name.first == UInt8(ascii: ":")
         let isCookie: Bool = isCalled("cookie")
         let continuesLine: Bool = isCookie && !cookies.isEmpty
         size += (continuesLine ? 2 : name.count) + value.count
         if !isPseudo, !continuesLine { count += 1 }
-        let room: Int = limits.fieldBytes + limits.requestLineBytes
+        let room: Int = limits.fieldBytes + limits.firstLineBytes
         if count > limits.fields { fail(.refused(.tooManyFields(limit: limits.fields))) }
         if size > room { fail(.refused(.fieldsTooLarge(limit: limits.fieldBytes))) }
         guard case .none = failure else { return count <= 2 * limits.fields && size <= 2 * room }
-        if storage.isEmpty {
-            storage.reserveCapacity(960)
-            section.reserve()
-        }
+        if storage.isEmpty { storage.reserveCapacity(960) }
         if isCookie {
             if !value.isEmpty { cookies.append(store(value)) }
         } else if isCalled(":authority") || isCalled("host") {
-            add(authority: value, limits)
+            add(authority: value)
         } else if !isPseudo {
-            add(line: name, value, limits)
+            add(line: name, value)
         } else if isCalled(":path") {
             path = store(value)
         } else if isCalled(":method") {
@@ -99,47 +97,39 @@ package struct FieldBlock {
     }
 
     /// A request must not be routed by one host, and reach the application with another.
-    private mutating func add(authority value: Bytes, _ limits: HTTPLimits) {
+    private mutating func add(authority value: Bytes) {
         if let authority {
             let isSame: Bool = storage[authority].elementsEqual(value) {
                 ASCII.lowercased($0) == ASCII.lowercased($1)
             }
             return isSame ? () : fail(.malformed)
         }
-        ("host" as StaticString).withUTF8Buffer { add(line: $0, value, limits) }
+        ("host" as StaticString).withUTF8Buffer { add(line: $0, value) }
         authority = storage.count - value.count..<storage.count
     }
 
-    private mutating func add(line name: Bytes, _ value: Bytes, _ limits: HTTPLimits) {
+    private mutating func add(line name: Bytes, _ value: Bytes) {
         let start: Int = storage.count + 2
-        ShortText.append(to: &storage, capacity: name.count + value.count + 4) { text in
-            text.put("\r\n")
-            text.put(bytes: name)
-            text.put(": ")
-            text.put(bytes: value)
-        }
-        let isClean: Bool = storage.span.isFieldValue(start..<storage.count)
-        let hasOwnName: Bool = isClean && parse(start..<storage.count, limits)?.count == name.count
-        if !hasOwnName, !isClean || name.contains(UInt8(ascii: ":")) { fail(.malformed) }
+        storage.append(line: name, value)
+        let line: Range<Int> = start..<storage.count
+        guard storage.span.isFieldValue(line),
+            name.span.first(ASCII.colon, from: 0, to: name.count) == name.count
+        else { return fail(.malformed) }
+        parse(line, nameLength: name.count)
     }
 
-    /// Checks a line of `storage` as HTTP/1.1 does, and returns its name; `nil` after a fault.
-    @discardableResult
-    private mutating func parse(_ line: Range<Int>, _ limits: HTTPLimits) -> Range<Int>? {
-        guard case .none = fault else { return nil }
+    /// Checks a line of `storage` as HTTP/1.1 does.
+    private mutating func parse(_ line: Range<Int>, nameLength: Int) {
+        guard case .none = fault else { return }
         do throws(HTTPFault) {
-            let bytes: [UInt8] = storage
-            let field: FieldLine = try section.add(line, bytes.span, limits)
-            try facts.add(field, bytes.span)
-            return field.name
+            try section.add(line, nameLength: nameLength, in: storage, limits)
         } catch {
             fault = error
-            return nil
         }
     }
 
     /// Makes the head, once; a request has a body unless its stream has ended with this block.
-    package mutating func head(hasBody: Bool, within limits: HTTPLimits) throws(Failure)
+    package mutating func head(hasBody: Bool) throws(Failure)
         -> RequestHead
     {
         if let failure { throw failure }
@@ -151,21 +141,22 @@ package struct FieldBlock {
             throw .malformed
         }
         // RFC 9113 §8.2.3
-        if !cookies.isEmpty { parse(join("cookie: ", cookies, by: "; "), limits) }
-        if hasBody, facts.framing.length == nil {
-            parse(join("transfer-encoding: chunked", []), limits)
+        if !cookies.isEmpty { parse(join("cookie: ", cookies, by: "; "), nameLength: 6) }
+        if hasBody, section.facts.framing.length == nil {
+            parse(join("transfer-encoding: chunked", []), nameLength: 17)
         }
         let line: Range<Int> = join("", [method, path], by: " ", " HTTP/1.1")
         do throws(HTTPFault) {
-            guard line.count <= limits.requestLineBytes else {
-                throw .uriTooLong(limit: limits.requestLineBytes)
+            guard line.count <= limits.firstLineBytes else {
+                throw .uriTooLong(limit: limits.firstLineBytes)
             }
-            let parsed = try RequestLine(storage.span, line)
-            guard limits.allowsLooseTargets || !parsed.target.isLoose else {
-                throw .badRequest(.target)
-            }
+            let parsed = try RequestLine(storage.span, line, limits)
             if let fault { throw fault }
-            return try RequestHead(storage, line: parsed, entries: section.entries, facts: facts)
+            return try RequestHead(
+                HeaderFields(section, in: storage),
+                line: parsed,
+                facts: section.facts
+            )
         } catch {
             throw .refused(error)
         }
@@ -209,9 +200,9 @@ package struct FieldBlock {
     /// Makes trailers of the block; `nil` if they are malformed or beyond the limits.
     package var trailers: HeaderFields? {
         // HTTP/1.0 needs no host, and allows no transfer coding.
-        guard failure == nil, fault == nil, (try? facts.bodyLength(.http10)) != nil else {
+        guard failure == nil, fault == nil, (try? section.facts.bodyLength(.http10)) != nil else {
             return nil
         }
-        return HeaderFields(storage: storage, entries: section.entries)
+        return HeaderFields(section, in: storage)
     }
 }

@@ -14,11 +14,13 @@ struct FieldName: Hashable, Sendable {
         FieldRoles.names.flatMap { roles, names in names.filter(isPrefix).map { ($0, roles) } }
 
     /// A hash table with linear probing; an empty text marks a free slot.
-    private static let table: [Listed] = {
-        var table: [Listed] = Array(repeating: Listed(), count: 256)
+    ///
+    /// The tables are inline, because each use of a shared array counts a reference atomically.
+    private static let table: InlineArray<256, Listed> = {
+        var table = InlineArray<256, Listed>(repeating: Listed())
         func add(_ text: StaticString, _ token: FieldToken, _ roles: FieldRoles) {
             text.withUTF8Buffer { bytes in
-                let slot: Int = slot(of: bytes.span, in: table.span)
+                let slot: Int = slot(of: bytes.span) { table[$0].text }
                 if token != .other { table[slot].name.token = token }
                 table[slot].text = text
                 table[slot].name.roles |= roles | rolesOfPrefix(bytes.span)
@@ -31,17 +33,20 @@ struct FieldName: Hashable, Sendable {
         return table
     }()
 
-    private static let ofTokens: [FieldName] = FieldToken.allCases.map { token in
-        token.name.withUTF8Buffer { FieldName($0.span) }
+    /// One for each bit of `HeaderFields.tokens`.
+    private static let ofTokens = InlineArray<64, FieldName> { number in
+        (FieldToken(rawValue: UInt8(number)) ?? .other).name.withUTF8Buffer { FieldName($0.span) }
     }
 
     /// For each byte: 0 for a letter, a digit or a hyphen, 1 for another sign of a token, or 2.
-    private static let kinds: [UInt8] = (0...255).map { byte in
-        !ASCII.isToken(byte) ? 2 : folded(byte) == ASCII.lowercased(byte) ? 0 : 1
+    private static let kinds = InlineArray<256, UInt8> { number in
+        let byte = UInt8(number)
+        return !ASCII.isToken(byte) ? 2 : folded(byte) == ASCII.lowercased(byte) ? 0 : 1
     }
 
     private init() {}
 
+    @inline(__always)
     init(_ token: FieldToken) { self = Self.ofTokens[Int(token.rawValue)] }
 
     /// Takes any bytes.
@@ -54,14 +59,12 @@ struct FieldName: Hashable, Sendable {
         self = (isAlias ? nil : FieldName(listed: name)) ?? FieldName(unlisted: name, isAlias)
     }
 
-    /// `name` must have no control character: a carriage return would pass for a hyphen.
     @inline(__always)
     init?(listed name: borrowing Span<UInt8>) {
         guard name.count >= 2 else { return nil }
-        let table: [Listed] = Self.table
-        let listed: Listed = table[Self.slot(of: name, in: table.span)]
-        guard listed.text.utf8CodeUnitCount > 0 else { return nil }
-        self = listed.name
+        let slot: Int = Self.slot(of: name) { Self.table[$0].text }
+        guard Self.table[slot].text.utf8CodeUnitCount > 0 else { return nil }
+        self = Self.table[slot].name
     }
 
     /// `name` must be a token.
@@ -83,7 +86,6 @@ struct FieldName: Hashable, Sendable {
     /// Measures the token with which `bytes` begin.
     @inline(__always)
     static func token(startOf bytes: borrowing Span<UInt8>) -> (length: Int, isAlias: Bool) {
-        let kinds: [UInt8] = kinds
         var length: Int = 0
         var isAlias: Bool = false
         while length < bytes.count {
@@ -110,35 +112,15 @@ struct FieldName: Hashable, Sendable {
 
     /// The slot of a name of at least two bytes, or else the free one that it would get.
     @inline(__always)
-    private static func slot(of name: borrowing Span<UInt8>, in table: borrowing Span<Listed>)
-        -> Int
-    {
+    private static func slot(of name: borrowing Span<UInt8>, _ text: (Int) -> StaticString) -> Int {
         var slot: UInt8 =
             UInt8(truncatingIfNeeded: name.count) &* 31 &+ (name[0] | 0x20) &* 7
-            &+ (name[name.count - 1] | 0x20)
-        while case let text = table[Int(slot)].text, text.utf8CodeUnitCount > 0,
-            text.utf8CodeUnitCount != name.count || !isCalled(name.bytes, text)
+            &+ (name[name.count &- 1] | 0x20)
+        while case let text = text(Int(slot)), text.utf8CodeUnitCount > 0,
+            !name.holdsIgnoringCase(text, at: name.indices)
         {
             slot &+= 1
         }
         return Int(slot)
-    }
-
-    /// Compares several bytes at once, and ignores bit 5, in which the cases of a letter differ.
-    @inline(__always)
-    private static func isCalled(_ name: RawSpan, _ text: StaticString) -> Bool {
-        @inline(__always)
-        func agrees<Word: FixedWidthInteger & BitwiseCopyable>(ignoring bits: Word) -> Bool {
-            var offset: Int = name.byteCount
-            repeat {
-                offset = max(0, offset &- MemoryLayout<Word>.size)
-                let own = UnsafeRawPointer(text.utf8Start + offset).loadUnaligned(as: Word.self)
-                let other = name.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: Word.self)
-                guard (own ^ other) & ~bits == 0 else { return false }
-            } while offset > 0
-            return true
-        }
-        return name.byteCount >= 8
-            ? agrees(ignoring: 0x2020_2020_2020_2020 as UInt64) : agrees(ignoring: 0x2020 as UInt16)
     }
 }

@@ -54,6 +54,8 @@ package struct FieldRoles: Hashable, Sendable {
     /// The name is no token, so that the field is never written.
     @inlinable static var invalid: Self { Self(1 << 17) }
     @inlinable static var trailerList: Self { Self(1 << 18) }
+    /// A `Connection` that says more than whether the connection stays; the only role by value.
+    @inlinable static var namesFields: Self { Self(1 << 19) }
 
     @inlinable package static func | (one: Self, other: Self) -> Self {
         Self(one.bits | other.bits)

@@ -119,7 +119,9 @@ extension HeaderFields {
         contains(token) && !token.roles.meets(roles)
     }
 
-    func count(of token: FieldToken) -> Int { entries.count { $0.token == token } }
+    func count(of token: FieldToken) -> Int {
+        contains(token) ? entries.count { $0.token == token } : 0
+    }
 
     package func values(of token: FieldToken) -> [String] {
         contains(token) ? entries.lazy.filter { $0.token == token }.map { string($0.value) } : []
@@ -150,6 +152,11 @@ extension HeaderFields {
 
     /// The range of the value of the first such field.
     func range(of token: FieldToken) -> Range<Int>? {
-        contains(token) ? entries.first { $0.token == token }?.value : nil
+        guard contains(token) else { return nil }
+        let entries: Span<Entry> = entries.span
+        for index in entries.indices where entries[index].token == token {
+            return entries[index].value
+        }
+        return nil
     }
 }

@@ -10,7 +10,7 @@ extension ClientRequest {
     /// `trailers`.
     package mutating func dropHopByHop() {
         let takesTrailers: Bool = contains(.te) && (received.takesTrailers || added.takesTrailers)
-        if contains(.connection), received.connectionNamesFields || added.connectionNamesFields {
+        if (received.roles | added.roles).meets(.namesFields), contains(.connection) {
             fields.removeNamedByConnection()
         }
         drop(.hopByHop)
@@ -31,7 +31,7 @@ extension ClientRequest {
 extension ResponseHead {
     /// Leaves out what concerns the last connection (RFC 9110 §7.6.1).
     package mutating func dropHopByHop() {
-        if received.connectionNamesFields { fields.removeNamedByConnection() }
+        if received.roles.meets(.namesFields) { fields.removeNamedByConnection() }
         drop(.hopByHop)
     }
 }
@@ -62,14 +62,6 @@ extension HeaderFields {
     }
 
     private func folded(_ entry: Entry) -> [UInt8] { storage[entry.name].map(FieldName.folded) }
-
-    /// Whether `Connection` says more than whether the connection stays.
-    fileprivate var connectionNamesFields: Bool {
-        hasElement(in: .connection) { bytes, option in
-            !bytes.holdsIgnoringCase("keep-alive", at: option)
-                && !bytes.holdsIgnoringCase("close", at: option)
-        }
-    }
 
     /// The fields that `Connection` names, without those that are never forwarded.
     private var connectionOptions: Set<[UInt8]> {

@@ -97,7 +97,7 @@ struct FramingFacts: Equatable, Sendable {
 /// Collects from the fields of a request what the connection must know: its framing, `Host` and
 /// `Expect`.
 struct RequestFacts: Equatable, Sendable {
-    private(set) var framing = FramingFacts()
+    var framing = FramingFacts()
     private var hasHost = false
     private(set) var expectsContinue = false
     private var expectsOther = false

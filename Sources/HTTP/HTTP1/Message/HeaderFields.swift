@@ -21,35 +21,37 @@ package struct HeaderFields: Sendable {
         let isLine: Bool
 
         @inline(__always)
-        init(
-            _ meaning: FieldName,
-            name: Range<Int>,
-            value: Range<Int>,
-            isClean: Bool,
-            in bytes: borrowing Span<UInt8>
-        ) {
+        init(_ field: FieldLine, isClean: Bool, isLine: Bool, value text: borrowing Span<UInt8>) {
+            let (name, value): (Range<Int>, Range<Int>) = (field.name, field.value)
             nameStart = UInt32(truncatingIfNeeded: name.lowerBound)
             nameCount = UInt32(truncatingIfNeeded: name.upperBound &- name.lowerBound)
             valueStart = UInt32(value.lowerBound)
             valueCount = UInt32(truncatingIfNeeded: value.upperBound &- value.lowerBound)
-            roles = meaning.roles
-            token = meaning.token
+            token = field.token
+            let namesFields: Bool =
+                token == .connection && !text.holdsIgnoringCase("keep-alive", at: text.indices)
+                && !text.holdsIgnoringCase("close", at: text.indices)
+            roles = namesFields ? field.meaning.roles | .namesFields : field.meaning.roles
             self.isClean = isClean
-            isLine =
-                isClean && name.lowerBound >= 2 && value.lowerBound == name.upperBound &+ 2
-                && bytes.holds(ASCII.carriageReturn, ASCII.lineFeed, at: name.lowerBound &- 2)
-                && bytes.holds(UInt8(ascii: ":"), ASCII.space, at: name.upperBound)
+            self.isLine = isLine && isClean
         }
 
         /// Looks at a name and a value that lie in `bytes`.
-        init(name: Range<Int>, value: Range<Int>, in bytes: borrowing Span<UInt8>) {
-            let meaning = FieldName(bytes.extracting(name))
-            self.init(
-                meaning,
+        init(
+            name: Range<Int>,
+            value: Range<Int>,
+            in bytes: borrowing Span<UInt8>
+        ) {
+            let field = FieldLine(
                 name: name,
                 value: value,
+                meaning: FieldName(bytes.extracting(name))
+            )
+            self.init(
+                field,
                 isClean: bytes.isFieldValue(value),
-                in: bytes
+                isLine: false,
+                value: bytes.extracting(value)
             )
         }
 
@@ -78,6 +80,12 @@ package struct HeaderFields: Sendable {
     }
 
     /// Takes the fields of a parsed head.
+    init(_ section: consuming FieldSection, in storage: consuming [UInt8]) {
+        (tokens, roles) = (section.tokens, section.roles)
+        self.storage = storage
+        entries = section.entries
+    }
+
     init(storage: [UInt8], entries: [Entry]) {
         self.storage = storage
         self.entries = entries
@@ -119,23 +127,18 @@ package struct HeaderFields: Sendable {
 
     package mutating func append(_ token: FieldToken, _ value: String) {
         var value: String = value
-        let name = UnsafeBufferPointer(
-            start: token.name.utf8Start,
-            count: token.name.utf8CodeUnitCount
-        )
-        value.withUTF8 { value in
-            let (names, values) = store(name, value)
-            let isClean: Bool = value.span.isFieldValue(value.indices)
-            add(
-                Entry(
-                    FieldName(token),
-                    name: names,
-                    value: values,
-                    isClean: isClean,
-                    in: storage.span
-                )
-            )
-        }
+        value.withUTF8 { append(token, bytes: $0) }
+    }
+
+    /// Appends the value of the first field `source` of `other`, if it has one, as `token`.
+    package mutating func append(_ token: FieldToken, like source: FieldToken, of other: Self) {
+        guard let value = other.range(of: source) else { return }
+        other.storage.withUnsafeBufferPointer { append(token, bytes: Bytes(rebasing: $0[value])) }
+    }
+
+    private mutating func append(_ token: FieldToken, bytes value: Bytes) {
+        let name = Bytes(start: token.name.utf8Start, count: token.name.utf8CodeUnitCount)
+        append(FieldName(token), name, value)
     }
 
     package mutating func append(_ name: String, _ value: String) {
@@ -144,7 +147,7 @@ package struct HeaderFields: Sendable {
         name.withUTF8 { name in value.withUTF8 { append(nameBytes: name, valueBytes: $0) } }
     }
 
-    /// Makes room for fields with so many bytes, so that they are appended without further copies.
+    /// Makes room for fields with `count` bytes, so that they are appended without further copies.
     package mutating func reserve(_ count: Int) {
         storage.reserveCapacity(storage.count + count)
         entries.reserveCapacity(entries.count + 8)
@@ -176,26 +179,21 @@ package struct HeaderFields: Sendable {
         nameBytes: UnsafeBufferPointer<UInt8>,
         valueBytes: UnsafeBufferPointer<UInt8>
     ) {
-        let (name, value) = store(nameBytes, valueBytes)
-        add(Entry(name: name, value: value, in: storage.span))
+        append(FieldName(nameBytes.span), nameBytes, valueBytes)
     }
 
-    /// Stores a field as its line has it, so that it is written with one copy.
-    private mutating func store(
-        _ name: UnsafeBufferPointer<UInt8>,
-        _ value: UnsafeBufferPointer<UInt8>
-    ) -> (name: Range<Int>, value: Range<Int>) {
+    @inline(__always)
+    private mutating func append(_ meaning: FieldName, _ name: Bytes, _ value: Bytes) {
         let start: Int = storage.count + 2
-        ShortText.append(to: &storage, capacity: name.count + 4 + value.count) { text in
-            text.put("\r\n")
-            text.put(bytes: name)
-            text.put(": ")
-            text.put(bytes: value)
-        }
-        return (start..<start + name.count, start + name.count + 2..<storage.count)
-    }
-
-    private mutating func add(_ entry: Entry) {
+        storage.append(line: name, value)
+        let colon: Int = start + name.count
+        let field = FieldLine(
+            name: start..<colon,
+            value: colon + 2..<storage.count,
+            meaning: meaning
+        )
+        let isClean: Bool = value.span.isFieldValue(value.indices)
+        let entry = Entry(field, isClean: isClean, isLine: true, value: value.span)
         entries.append(entry)
         tokens |= entry.token.bit
         roles |= entry.roles
@@ -315,74 +313,5 @@ extension HeaderFields: ExpressibleByDictionaryLiteral {
         entries.reserveCapacity(elements.count + 1)
         storage.reserveCapacity(elements.reduce(32) { $0 + 4 + $1.0.utf8.count + $1.1.utf8.count })
         for (name, value) in elements { append(name, value) }
-    }
-}
-
-/// One line of a field section (RFC 9112 §5).
-struct FieldLine: Equatable {
-    let name: Range<Int>
-    /// The value without white space around it.
-    let value: Range<Int>
-    let meaning: FieldName
-
-    var token: FieldToken { meaning.token }
-
-    /// Parses `range`, which must not be empty, nor have control characters other than the tab.
-    init(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) throws(HTTPFault) {
-        let first = bytes[range.lowerBound]
-        guard first != ASCII.space, first != ASCII.tab else { throw .badRequest(.foldedField) }
-        var colon: Int = bytes.firstColon(in: range)
-        // A listed name needs no check of its characters.
-        if let listed = FieldName(listed: bytes.extracting(range.lowerBound..<colon)) {
-            meaning = listed
-        } else {
-            let (length, isAlias): (Int, Bool) = FieldName.token(startOf: bytes.extracting(range))
-            colon = range.lowerBound + length
-            meaning = FieldName(unlisted: bytes.extracting(range.lowerBound..<colon), isAlias)
-        }
-        guard colon < range.upperBound else { throw .badRequest(.fieldWithoutColon) }
-        guard bytes[colon] == UInt8(ascii: ":") else {
-            let isSpace = bytes[colon] == ASCII.space || bytes[colon] == ASCII.tab
-            throw .badRequest(isSpace ? .whitespaceBeforeColon : .fieldName)
-        }
-        guard colon > range.lowerBound else { throw .badRequest(.fieldName) }
-        name = range.lowerBound..<colon
-        value = bytes.trimmed(colon + 1..<range.upperBound)
-    }
-}
-
-/// Collects the fields of one head, and enforces their limits.
-struct FieldSection: Equatable, Sendable {
-    private(set) var entries: [HeaderFields.Entry] = []
-    private var byteCount = 0
-
-    /// Bytes that the next line may have, without its end.
-    func room(_ limits: HTTPLimits) -> Int { max(0, limits.fieldBytes - byteCount) }
-
-    /// Reserves room for the fields of most heads.
-    mutating func reserve() { entries.reserveCapacity(16) }
-
-    /// Parses the line in `range`, which must not be empty.
-    mutating func add(
-        _ range: Range<Int>,
-        _ bytes: borrowing Span<UInt8>,
-        _ limits: HTTPLimits
-    ) throws(HTTPFault) -> FieldLine {
-        guard entries.count < limits.fields else { throw .tooManyFields(limit: limits.fields) }
-        byteCount += range.count + 2
-        guard byteCount <= limits.fieldBytes else {
-            throw .fieldsTooLarge(limit: limits.fieldBytes)
-        }
-        let field = try FieldLine(bytes, range)
-        entries.append(
-            HeaderFields.Entry(
-                field.meaning,
-                name: field.name,
-                value: field.value,
-                isClean: true,
-                in: bytes
-            )
-        )
-        return field
     }
 }

@@ -16,9 +16,8 @@ package final class RequestHead: Sendable {
     private let target: RequestTarget
 
     init(
-        _ storage: [UInt8],
+        _ received: consuming HeaderFields,
         line: RequestLine,
-        entries: [HeaderFields.Entry],
         facts: RequestFacts
     ) throws(HTTPFault) {
         length = try facts.bodyLength(line.version)
@@ -27,9 +26,10 @@ package final class RequestHead: Sendable {
         target = line.target
         keepsAlive = facts.framing.keepsAlive(line.version)
         expectsContinue = facts.expectsContinue && line.version == .http11
-        var fields = HeaderFields(storage: storage, entries: entries)
-        if let authority = line.target.authority { fields.set("Host", fields.string(authority)) }
-        self.fields = fields
+        if let authority = line.target.authority {
+            received.set("Host", received.string(authority))
+        }
+        fields = received
     }
 
     /// The percent-encoded path; `*` for the server as a whole.
@@ -111,7 +111,6 @@ struct HeadParser: Equatable, Sendable {
     private var scanner = LineScanner()
     private var line: RequestLine?
     private var section = FieldSection()
-    private var facts = RequestFacts()
 
     enum Progress {
         case more
@@ -127,38 +126,25 @@ struct HeadParser: Equatable, Sendable {
         _ bytes: borrowing Span<UInt8>,
         _ limits: HTTPLimits
     ) throws(HTTPFault) -> Progress {
-        while true {
-            let isFirst: Bool = if case .none = line { true } else { false }
-            let room = isFirst ? max(0, limits.requestLineBytes) : section.room(limits)
-            switch scanner.next(in: bytes, limit: room) {
-            case .more:
-                return .more
-            case .flaw(let flaw):
-                throw .badRequest(flaw)
-            case .tooLong:
-                guard isFirst else { throw .fieldsTooLarge(limit: limits.fieldBytes) }
-                throw .uriTooLong(limit: limits.requestLineBytes)
-            case .line(let range) where isFirst:
-                let parsed = try RequestLine(bytes, range)
-                guard limits.allowsLooseTargets || !parsed.target.isLoose else {
-                    throw .badRequest(.target)
-                }
-                line = parsed
-                section.reserve()
-            case .line(let range) where !range.isEmpty:
-                try facts.add(try section.add(range, bytes, limits), bytes)
-            case .line:
-                guard let line else { return .more }
-                let count = scanner.lineStart
-                let entries = section.entries
-                let head = try RequestHead(
-                    Array(bytes.extracting(first: count)),
-                    line: line,
-                    entries: entries,
-                    facts: facts
-                )
-                return .complete(head, count)
-            }
+        let limits = HeadLimits(limits)
+        if case .none = line { line = try readFirstLine(bytes, limits) }
+        guard let line, try section.read(bytes, with: &scanner, limits) else { return .more }
+        let (count, facts): (Int, RequestFacts) = (scanner.lineStart, section.facts)
+        let fields = HeaderFields(
+            exchange(&section, with: FieldSection()),
+            in: Array(bytes.extracting(first: count))
+        )
+        return .complete(try RequestHead(fields, line: line, facts: facts), count)
+    }
+
+    private mutating func readFirstLine(_ bytes: borrowing Span<UInt8>, _ limits: HeadLimits)
+        throws(HTTPFault) -> RequestLine?
+    {
+        switch scanner.next(in: bytes, limit: max(0, limits.firstLineBytes)) {
+        case .more: return nil
+        case .flaw(let flaw): throw .badRequest(flaw)
+        case .tooLong: throw .uriTooLong(limit: limits.firstLineBytes)
+        case .line(let range): return try RequestLine(bytes, range, limits)
         }
     }
 }
@@ -170,7 +156,9 @@ struct RequestLine: Equatable, Sendable {
     let target: RequestTarget
 
     /// Parses the line in `range`, whose parts must be separated by one space.
-    init(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) throws(HTTPFault) {
+    init(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>, _ limits: HeadLimits)
+        throws(HTTPFault)
+    {
         let end = range.upperBound
         var methodEnd = range.lowerBound
         while methodEnd < end, bytes[methodEnd] != ASCII.space {
@@ -181,8 +169,7 @@ struct RequestLine: Equatable, Sendable {
             throw .badRequest(.requestLine)
         }
         let targetStart = methodEnd + 1
-        var targetEnd = targetStart
-        while targetEnd < end, bytes[targetEnd] != ASCII.space { targetEnd += 1 }
+        let targetEnd: Int = bytes.first(ASCII.space, from: targetStart, to: end)
         guard targetEnd > targetStart, targetEnd < end else { throw .badRequest(.requestLine) }
 
         method = Self.method(bytes, range.lowerBound..<methodEnd)
@@ -190,6 +177,7 @@ struct RequestLine: Equatable, Sendable {
         // for its version.
         version = try Self.version(bytes, targetEnd + 1..<end)
         target = try RequestTarget(bytes, targetStart..<targetEnd, method: method)
+        guard limits.allowsLooseTargets || !target.isLoose else { throw .badRequest(.target) }
     }
 
     private static func version(
@@ -251,8 +239,7 @@ struct RequestTarget: Equatable, Sendable {
             authority = found
             pathStart = found.upperBound
         }
-        var pathEnd = pathStart
-        while pathEnd < range.upperBound, bytes[pathEnd] != UInt8(ascii: "?") { pathEnd += 1 }
+        let pathEnd: Int = bytes.first(UInt8(ascii: "?"), from: pathStart, to: range.upperBound)
         let path = pathStart..<pathEnd
         var isLoose: Bool = try Self.isLoose(bytes, path, ASCII.isPath)
         var query: Range<Int>?

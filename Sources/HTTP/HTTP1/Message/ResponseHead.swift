@@ -42,6 +42,16 @@ struct ResponseFraming {
     let body: BodyLength?
     /// Whether the connection can be used for another request.
     let keepsAlive: Bool
+
+    init(_ line: StatusLine, _ facts: FramingFacts, isToHead: Bool) throws(HTTPFault) {
+        let stated: BodyLength? = try facts.bodyLength(line.version)
+        let hasContent: Bool = line.status.allowsContent && !isToHead
+        body = hasContent ? stated : BodyLength.none
+        // Some servers send content where none belongs, and it would be taken for the response to
+        // another client's request.
+        let mayGoOn: Bool = stated.map { !hasContent && $0 != .none } ?? (hasContent || isToHead)
+        keepsAlive = facts.keepsAlive(line.version) && !mayGoOn
+    }
 }
 
 /// The first line of a response (RFC 9112 §4).
@@ -79,7 +89,6 @@ struct ResponseParser: Equatable, Sendable {
     private var scanner = LineScanner()
     private var line: StatusLine?
     private var section = FieldSection()
-    private var facts = FramingFacts()
 
     enum Progress {
         case more
@@ -87,73 +96,45 @@ struct ResponseParser: Equatable, Sendable {
         case complete(ResponseHead, ResponseFraming, Int)
     }
 
-    /// Continues to parse; `bytes` must begin with the head at each call.
+    /// Continues to parse, and after a head begins anew; `bytes` must begin with the head.
     mutating func advance(
         _ bytes: borrowing Span<UInt8>,
         isToHead: Bool,
         _ limits: ClientLimits
     ) throws(ResponseFault) -> Progress {
-        let parsing = limits.parsing
-        while true {
-            let room = line == nil ? limits.statusLineBytes : section.room(parsing)
-            switch scanner.next(in: bytes, limit: max(0, room), isLenient: true) {
-            case .more:
-                return .more
-            case .flaw(let flaw):
-                throw .grammar(flaw)
-            case .tooLong:
-                guard line == nil else { throw .fieldsTooLarge(limit: limits.fieldBytes) }
-                throw .statusLineTooLong(limit: limits.statusLineBytes)
-            case .line(let range):
-                guard let line else {
-                    self.line = try StatusLine(bytes, range)
-                    section.reserve()
-                    continue
-                }
-                guard !range.isEmpty else {
-                    return try complete(line, bytes, scanner.lineStart, isToHead, limits)
-                }
-                do throws(HTTPFault) {
-                    try facts.add(try section.add(range, bytes, parsing), bytes, isLenient: true)
-                } catch {
-                    throw ResponseFault(error, limits: limits)
-                }
-            }
-        }
-    }
-
-    private func complete(
-        _ line: StatusLine,
-        _ bytes: borrowing Span<UInt8>,
-        _ count: Int,
-        _ isToHead: Bool,
-        _ limits: ClientLimits
-    ) throws(ResponseFault) -> Progress {
-        let stated: BodyLength?
+        if line == nil { line = try readFirstLine(bytes, limits) }
+        guard let line else { return .more }
         do throws(HTTPFault) {
-            stated = try facts.bodyLength(line.version)
+            guard try section.read(bytes, with: &scanner, HeadLimits(limits.parsing)) else {
+                return .more
+            }
+            let facts: FramingFacts = section.facts.framing
+            let framing = try ResponseFraming(line, facts, isToHead: isToHead)
+            let count: Int = scanner.lineStart
+            let hasLength: Bool = line.status.allowsContent || isToHead
+            let head = ResponseHead(
+                line.status,
+                fields: HeaderFields(
+                    exchange(&self, with: ResponseParser()).section,
+                    in: Array(bytes.extracting(first: count))
+                ),
+                length: line.status == .switchingProtocols ? nil : hasLength ? facts.length : 0
+            )
+            return .complete(head, framing, count)
         } catch {
             throw ResponseFault(error, limits: limits)
         }
-        var keepsAlive = facts.keepsAlive(line.version)
-        var length = stated
-        if !line.status.allowsContent || isToHead {
-            length = BodyLength.none
-            // Some servers send the content all the same, and it would be taken for the response
-            // to another client's request.
-            if stated.map({ $0 != BodyLength.none }) ?? isToHead { keepsAlive = false }
-        } else if length == nil {
-            keepsAlive = false
+    }
+
+    private mutating func readFirstLine(_ bytes: borrowing Span<UInt8>, _ limits: ClientLimits)
+        throws(ResponseFault) -> StatusLine?
+    {
+        switch scanner.next(in: bytes, limit: max(0, limits.statusLineBytes), isLenient: true) {
+        case .more: return nil
+        case .flaw(let flaw): throw .grammar(flaw)
+        case .tooLong: throw .statusLineTooLong(limit: limits.statusLineBytes)
+        case .line(let range): return try StatusLine(bytes, range)
         }
-        let storage = bytes.extracting(0..<count).withUnsafeBufferPointer { Array($0) }
-        var head = ResponseHead(
-            line.status,
-            fields: HeaderFields(storage: storage, entries: section.entries)
-        )
-        if line.status != .switchingProtocols {
-            head.length = line.status.allowsContent || isToHead ? facts.length : 0
-        }
-        return .complete(head, ResponseFraming(body: length, keepsAlive: keepsAlive), count)
     }
 }
 

@@ -2,6 +2,7 @@
 
 import TextForms
 
+/// The room that fields take when they are written.
 extension HeaderFields {
     /// Bytes of the names and values of the fields that have none of the roles.
     func contentBytes(except unwanted: FieldRoles) -> Int {
@@ -76,6 +77,18 @@ extension [UInt8] {
         append(
             contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
         )
+    }
+
+    /// Appends a field as its line has it, after a line end, so that it is written with one copy.
+    @inline(__always)
+    mutating func append(line name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>)
+    {
+        ShortText.append(to: &self, capacity: name.count + value.count + 4) { text in
+            text.put("\r\n")
+            text.put(bytes: name)
+            text.put(": ")
+            text.put(bytes: value)
+        }
     }
 
     /// Appends the line before a chunk; a line end follows the chunk's content (RFC 9112 §7.1).

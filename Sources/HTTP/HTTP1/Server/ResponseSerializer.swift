@@ -32,6 +32,15 @@ package struct ServerResponse: Equatable, Sendable {
         self.date = date
     }
 
+    /// The head of an application's response.
+    package init(_ head: borrowing ResponseHead, requestID: String, date: HTTPDate) {
+        (status, dropped, isProxied) = (head.status, head.dropped, true)
+        fields = head.received
+        body = []
+        self.requestID = requestID
+        self.date = date
+    }
+
     /// Where `fields` have the application's `Date`.
     var ownDate: Range<Int>? { isProxied ? fields.range(of: .date) : nil }
     var asksToClose: Bool { !dropped.meets(.hopByHop) && fields.asksToClose }

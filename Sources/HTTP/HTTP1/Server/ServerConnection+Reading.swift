@@ -50,21 +50,20 @@ extension ServerConnection {
             close(lingers: false, at: now)
             return .wait
         }
-        if reading.isEmpty {
-            reading.append(RequestReading())
-            since = now
-        }
-        let bytes = input
-        let rest = bytes.span.extracting(consumed..<bytes.count)
-        switch try reading[0].parser.advance(rest, limits) {
-        case .more:
+        var parser = HeadParser()
+        if reading.isEmpty { since = now } else { swap(&parser, &reading[0].parser) }
+        var isWhole: Bool = false
+        // Most heads come in one piece, and leave no progress to keep.
+        defer { if !isWhole { reading = [RequestReading(parser: parser)] } }
+        let bytes: [UInt8] = input
+        let rest: Span<UInt8> = bytes.span.extracting(consumed..<bytes.count)
+        guard case .complete(let head, let count) = try parser.advance(rest, limits) else {
             guard peerHasEnded else { return .wait }
             throw .badRequest(.incomplete)
-        case .complete(let head, let count):
-            consumed += count
-            emptyLines = 0
-            return begin(head, at: now)
         }
+        (isWhole, emptyLines) = (true, 0)
+        consumed += count
+        return begin(head, at: now)
     }
 
     /// Whether few enough responses wait for the peer.
@@ -101,7 +100,7 @@ extension ServerConnection {
             expectsContinue: head.expectsContinue,
             length: head.length
         )
-        reading.removeAll(keepingCapacity: true)
+        if !reading.isEmpty { reading.removeAll(keepingCapacity: true) }
         guard head.length == .none else {
             reading.append(RequestReading(head: head))
             enter(.deciding, at: now)

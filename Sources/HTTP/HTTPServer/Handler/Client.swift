@@ -51,7 +51,7 @@ extension Client {
 
 /// Serves the request of a `Client`, on the loop of its connection; it must not block.
 package protocol ClientListener: AnyObject {
-    /// Whether the listener gets all of the body that has arrived before `clientLeft`, even unasked.
+    /// Whether the listener gets all that has arrived of the body before `clientLeft`, unasked.
     var outlivesClient: Bool { get }
     /// The socket to which the next bytes of the body may go within the kernel.
     var requestSocket: Int32? { get }
@@ -145,7 +145,7 @@ package struct RemoteClient: Sendable {
         Connection(server: ObjectIdentifier(server), session: session)
     }
 
-    /// Runs `work` on the client's loop, unless the request has ended; it writes `bytes` of content.
+    /// Runs `work` on the client's loop, unless the request has ended; it writes `bytes`.
     package func perform(moving bytes: Int = 0, _ work: @escaping @Sendable (any Client) -> Void) {
         server.remote.post(moving: bytes) { loop in
             server.server(on: loop)?.connection(session)?.client(of: request).map(work)

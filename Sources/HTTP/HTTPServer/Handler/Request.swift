@@ -5,7 +5,8 @@ package import Reactor
 
 /// A complete and validated request, as handlers get it.
 package struct Request: Sendable {
-    private let head: RequestHead
+    /// Lends its fields, where `fields` makes a copy of their references.
+    package let head: RequestHead
     /// `nil` at a router with one handler for everything, which decodes no target.
     private let dispatch: RoutedRequest?
     private let source: RequestSource

@@ -150,13 +150,7 @@ extension ServerLoop {
 
     /// The same for the head of an application's response.
     func response(_ head: ResponseHead, _ metadata: RequestMetadata) -> ServerResponse {
-        var complete = ServerResponse(
-            head.status,
-            fields: head.received,
-            requestID: metadata.id,
-            date: date
-        )
-        (complete.dropped, complete.isProxied) = (head.dropped, true)
+        var complete = ServerResponse(head, requestID: metadata.id, date: date)
         if let change = metadata.fieldChange {
             (complete.fields, complete.dropped) = (head.fields, .none)
             change(&complete.fields)

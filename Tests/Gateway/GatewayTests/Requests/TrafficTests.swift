@@ -142,7 +142,7 @@ import Testing
     ])
     func `a refusal is a failure unless the client has caused it`(code: String, fails: Bool) {
         var record = RequestRecord(.connection(from: .unix(path: "")))
-        record.error = code
+        record.words.error = code
         #expect((record.failure != nil) == fails)
     }
 
@@ -152,7 +152,7 @@ import Testing
             let bytes = (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
             let text = String(decoding: bytes, as: UTF8.self) + "😀\"\\\n"
             var (record, line) = (RequestRecord(.connection(from: .unix(path: ""))), [UInt8]())
-            record.error = text
+            record.words.error = text
             format.append(record, at: 0, to: &line)
             #expect(line.dropLast().allSatisfy { (0x20..<0x7F).contains($0) } && line.count < 512)
             let fields = try JSONSerialization.jsonObject(with: Data(line)) as? [String: Any]
@@ -165,8 +165,8 @@ import Testing
     func `the longest line fits into one write to a pipe`(character: String) throws {
         let text = String(repeating: character, count: 2_000)
         var (record, line) = (RequestRecord(.connection(from: .unix(path: ""))), [UInt8]())
-        (record.error, record.retriedAfter) = (text, text)
-        (record.instance, record.reason) = (
+        (record.words.error, record.words.retriedAfter) = (text, text)
+        (record.instance, record.words.reason) = (
             TrafficSeries(TrafficKey(.upstream, InstanceKey(text))), FailureReason(text)
         )
         var format = AccessLineFormat()

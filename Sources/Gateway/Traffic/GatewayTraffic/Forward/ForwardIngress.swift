@@ -261,7 +261,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
     }
 
     func abort(_ code: String) {
-        record.error = code
+        record.words.error = code
         endAttempt(hasFailed: false)
         close()
     }

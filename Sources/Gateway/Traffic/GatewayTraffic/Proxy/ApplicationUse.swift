@@ -23,9 +23,10 @@ struct ApplicationUse: ~Copyable {
     private let open: Application.OpenRequest?
     private var permit: StreamLimit.Permit?
     /// How the application and the client see its address; `nil` behind a public listener.
-    private var addresses: ApplicationAddress?
+    @Rare private var addresses: ApplicationAddress?
     /// `nil` before the response, and once it has been passed on.
     private var head: ResponseHead?
+    private(set) var isWithholding: Bool = false
     private var hasPassed: Bool = false
     private var content: [UInt8] = []
     /// Bytes of content to wait for, so that a short response goes on in one piece.
@@ -53,8 +54,6 @@ struct ApplicationUse: ~Copyable {
         open = nil
     }
 
-    var isWithholding: Bool { head != nil }
-
     /// The close of an application that is being stopped proves no complete body.
     var mayEndEarly: Bool { endsWithClose && application?.isStopping == true }
 
@@ -64,19 +63,19 @@ struct ApplicationUse: ~Copyable {
     }
 
     /// Sends what the backend admits of the request.
-    mutating func send(_ head: ClientRequest, for exchange: Exchange) throws(ProxyRefusal)
+    mutating func send(_ head: consuming ClientRequest, for exchange: Exchange) throws(ProxyRefusal)
         -> any Transport
     {
         backend.counts.served.increment()
-        let admitted: ProxyBackend.Admitted = try backend.admit(head, from: caller)
-        addresses = admitted.address
+        if let address = try backend.admit(&head, from: caller) { addresses = address }
         permit = streams.admit()
         guard permit != nil else {
             backend.counts.broken.increment()
             throw .tooManyStreams
         }
         do throws(UpstreamError) {
-            return try admitted.upstream.begin(admitted.request, on: exchange.loop, for: exchange)
+            guard let upstream = backend.upstream else { throw .stopped }
+            return try upstream.begin(head, on: exchange.loop, for: exchange)
         } catch {
             backend.counts.broken.increment()
             throw ProxyRefusal(error, afterBytes: false)
@@ -96,9 +95,9 @@ struct ApplicationUse: ~Copyable {
         let isUpgrade: Bool = received.status == .switchingProtocols
         var proxied: ResponseHead = received
         proxied.dropHopByHop()
-        addresses?.translateResponse(&proxied.fields)
+        if let addresses { addresses.translateResponse(&proxied.fields) }
         if isUpgrade, let chosen = received[.upgrade] { proxied.fields.append(.upgrade, chosen) }
-        head = proxied
+        (head, isWithholding) = (proxied, true)
         endsWithClose = body == nil && !received.fields.upgradesToWebSocket
         if case .bytes(let count) = body, count <= TransportLimits.shortBytes { awaited = count }
         guard let reader, body != BodyLength.none || isUpgrade else { return }
@@ -112,7 +111,7 @@ struct ApplicationUse: ~Copyable {
             content.append(contentsOf: piece)
             return nil
         }
-        hasPassed = true
+        (hasPassed, isWithholding) = (true, false)
         return head.take()
     }
 
@@ -124,8 +123,8 @@ struct ApplicationUse: ~Copyable {
     }
 
     mutating func takeWithheld() -> (ResponseHead, content: [UInt8], isWhole: Bool)? {
-        guard let head = head.take() else { return nil }
-        hasPassed = true
+        guard isWithholding, let head = head.take() else { return nil }
+        (hasPassed, isWithholding) = (true, false)
         let content: [UInt8] = exchange(&content, with: [])
         return (head, content, awaited > 0 && content.count == awaited)
     }

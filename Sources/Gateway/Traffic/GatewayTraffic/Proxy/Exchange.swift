@@ -20,38 +20,6 @@ import ServiceRouting
 /// short one waits until it is whole, so that a failure within it can still become an error. At the
 /// end one assignment forgets the request, and the exchange goes back to its pool.
 final class Exchange {
-    fileprivate enum Reply {
-        /// Can go to any other.
-        case awaited
-        /// This and the next two can go to over.
-        case begun
-        /// An event stream whose client connects again after an orderly end.
-        case events
-        /// The connection carries another protocol.
-        case upgraded
-        case over
-    }
-
-    /// All that belongs to one request, so that nothing of it can reach the next.
-    fileprivate struct State: ~Copyable {
-        var head = ClientRequest(.get, "", fields: HeaderFields())
-        var body = RequestBody()
-        var reply: Reply = .over
-        /// `nil` for the request of another member, whose node does that part.
-        var ingress: Ingress?
-        /// `nil` after the last call to it, and once it has left.
-        var client: (any Client)?
-        /// The client after its last call, until its bytes are flushed.
-        var answered: (any Client)?
-        var departure: ClientDeparture?
-        var transport: (any Transport)?
-        /// `nil` unless the present attempt is at an application on this host.
-        var use: ApplicationUse?
-        /// `nil` unless the response is a WebSocket.
-        var closeFrame: WebSocketClose?
-        var download: DownloadClient?
-    }
-
     /// How long a connection with another protocol may be silent.
     private static let idleUpgrade: Duration = .seconds(3_600)
     /// How long a drain waits for the end of the frame that a WebSocket is in.
@@ -61,7 +29,7 @@ final class Exchange {
     /// The place in `pool`.
     let number: Int
     private let pool: ExchangePool
-    private var state = State()
+    private var state = ExchangeState()
 
     init(_ number: Int, of pool: ExchangePool, on loop: EventLoop) {
         (self.number, self.pool, self.loop) = (number, pool, loop)
@@ -74,7 +42,7 @@ final class Exchange {
     /// Takes the request of a client of this node; `wanted` are the bytes that it may send unasked.
     func open(_ head: consuming ClientRequest, from ingress: consuming Ingress, wanted: Int = 0) {
         state.body = RequestBody(of: head, wanted: wanted, limit: ingress.frontend.policy?.maxBody)
-        state.head = head
+        state.head = consume head
         state.ingress = consume ingress
         state.reply = .awaited
     }
@@ -85,7 +53,8 @@ final class Exchange {
         state.head = head
         state.client = egress
         state.reply = .awaited
-        do throws(ProxyRefusal) { try send(with: use) } catch { fail(.refused(error)) }
+        state.use = consume use
+        do throws(ProxyRefusal) { try sendHere() } catch { fail(.refused(error)) }
     }
 
     // MARK: Attempts
@@ -107,33 +76,33 @@ final class Exchange {
     }
 
     private func send() throws(TransportFailure) {
-        if let use = try state.ingress?.admitHere() {
-            do throws(ProxyRefusal) { try send(with: use) } catch { throw .refused(error) }
-        } else {
+        state.use = try state.ingress?.admitHere()
+        do throws(ProxyRefusal) { try sendHere() } catch { throw .refused(error) }
+        if state.use == nil {
             let head: ClientRequest = state.head
             state.transport = try state.ingress?.call(head, for: self)
         }
         guard state.body.hasContent else { return }
-        state.body.isRefused = false
-        if let kept = state.ingress?.failover.body {
-            if !kept.content.isEmpty { state.transport?.write(kept.content) }
-            if let trailers = kept.trailers { finishBody(with: trailers) }
-        }
+        state.repeatBody()
         requestContent()
     }
 
-    private func send(with admitted: consuming ApplicationUse) throws(ProxyRefusal) {
-        var use: ApplicationUse = admitted
-        let transport: any Transport = try use.send(state.head, for: self)
-        state.transport = transport
-        state.use = consume use
+    /// Sends the head to the application that has admitted the attempt, if one has.
+    private func sendHere() throws(ProxyRefusal) {
+        guard state.use != nil else { return }
+        let head: ClientRequest = state.head
+        do {
+            state.transport = try state.use?.send(consume head, for: self)
+        } catch {
+            state.use = nil
+            throw error
+        }
         state.body.proceed()
     }
 
     private func endAttempt() {
         state.transport.take()?.cancel()
-        state.use?.cancelTimer(on: loop)
-        state.use = nil
+        if state.use?.cancelTimer(on: loop) != nil { state.use = nil }
     }
 
     /// Ends the present attempt, and makes another if the ingress allows it.
@@ -152,13 +121,6 @@ final class Exchange {
         let (count, client): (Int?, (any Client)?) = (state.body.want(beside: held), state.client)
         // An application that still reads a body which was held here is not late.
         if count != nil || held > 0 || state.ingress == nil { client?.want(count ?? 0) }
-    }
-
-    private func finishBody(with trailers: HeaderFields) {
-        guard !state.body.isRefused else { return }
-        let kept: HeaderFields =
-            state.use == nil ? trailers : trailers.trailers(after: state.head.fields)
-        state.transport?.finish(trailers: kept)
     }
 
     /// The member has admitted the request, so a client that waits for 100 Continue may go on.
@@ -278,7 +240,7 @@ final class Exchange {
         endAttempt()
         let unsent: Int = state.download?.close() ?? 0
         state.ingress?.finish(withoutBytes: unsent)
-        state = State()
+        state = ExchangeState()
         pool.takeBack(self)
     }
 }
@@ -286,10 +248,9 @@ final class Exchange {
 /// The calls of the client.
 extension Exchange: ClientListener {
     var outlivesClient: Bool { state.ingress?.frontend.policy != nil }
-
     /// A body passes within the kernel once it is too large to be kept for another attempt.
     var requestSocket: Int32? {
-        state.ingress?.failover.body == nil ? state.transport?.requestSocket : nil
+        state.ingress?.failover.isRepeatable == true ? nil : state.transport?.requestSocket
     }
 
     func begin(with client: any Client) {
@@ -315,7 +276,8 @@ extension Exchange: ClientListener {
 
     func clientEnded(trailers sent: HeaderFields) {
         guard state.body.end() else { return }
-        finishBody(with: state.ingress?.keep(trailers: sent) ?? sent)
+        let trailers: HeaderFields = state.ingress?.keep(trailers: sent) ?? sent
+        state.finishBody(with: trailers)
     }
 
     func clientTook(_ count: Int) { consume(state.download?.taken(count) ?? count) }
@@ -336,20 +298,10 @@ extension Exchange: ClientListener {
     /// Ends the attempt, but for a visitor only when the application has what was sent.
     func clientLeft(_ departure: ClientDeparture) {
         guard state.reply != .over else { return }
-        let (head, reply): (ClientRequest, Reply) = (state.head, state.reply)
-        state.client = nil
-        state.departure = departure
-        state.ingress?.leave(departure.end, isFailure: reply != .upgraded)
-        let isSafe: Bool = head.length == .none && head.method.isIdempotent
-        // Another member may have moved a safe request to the next instance.
-        let isWithdrawn: Bool =
-            state.ingress == nil ? isSafe : departure.end == .cancelled && head.length == .none
-        // Only a visitor's request has a host.
-        guard reply == .awaited, head.contains(.host), departure.end.sparesRequest, !isWithdrawn
-        else { return finish() }
+        guard state.leave(departure) else { return finish() }
         loop.wait(
             until: { self.state.transport?.hasDelivered != false },
-            atMost: TransportLimits.lingerTime(of: head.method),
+            atMost: TransportLimits.lingerTime(of: state.head.method),
             then: finish
         )
     }
@@ -385,9 +337,7 @@ extension Exchange: UpstreamListener, DeadlineHandler {
 
     func upstreamEnded(trailers: HeaderFields) {
         state.transport = nil
-        guard state.use?.mayEndEarly != true else {
-            return upstreamFailed(.closed, isInHead: false)
-        }
+        if state.use?.mayEndEarly == true { return upstreamFailed(.closed, isInHead: false) }
         passWithheld()
         if state.reply != .over { complete(with: trailers) }
     }

@@ -6,7 +6,7 @@ import Synchronization
 
 /// The exchanges of one loop: those with a request, and some that wait for the next.
 final class ExchangePool: LoopGuest {
-    /// Beyond so many idle exchanges, the memory of a crowd that has left goes back to the system.
+    /// The most idle exchanges; the memory of a larger crowd goes back to the system.
     private static let spareLimit: Int = 256
 
     private(set) var all: [Exchange?] = []

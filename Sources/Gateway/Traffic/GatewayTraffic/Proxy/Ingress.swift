@@ -32,24 +32,24 @@ struct Ingress: ~Copyable {
     private var member: String?
     private var isLocal: Bool = false
     /// Why the request has had its last attempt.
-    private var problem: Problem?
+    @Rare private var problem: Problem?
 
     init(
-        _ request: Request,
+        _ request: consuming Request,
         _ frontend: any Frontend,
         _ record: consuming RequestRecord,
         _ failover: consuming Failover,
         of proxy: RequestProxy
     ) {
+        ticket = proxy.openRequests.add(
+            request.head.method,
+            from: frontend.policy == nil ? .programs : .visitors
+        )
         self.request = request
         self.frontend = frontend
         self.record = record
         self.failover = failover
         self.proxy = proxy
-        ticket = proxy.openRequests.add(
-            request.method,
-            from: frontend.policy == nil ? .programs : .visitors
-        )
     }
 
     // MARK: Attempts
@@ -89,7 +89,7 @@ struct Ingress: ~Copyable {
     }
 
     /// Admits the attempt at an application on this host; `nil` if its member is another.
-    func admitHere() throws(TransportFailure) -> ApplicationUse? {
+    mutating func admitHere() throws(TransportFailure) -> ApplicationUse? {
         guard isLocal, let member else { return nil }
         do throws(ProxyRefusal) {
             guard let instance = failover.attempt?.target else {

@@ -94,35 +94,22 @@ package final class ProxyBackend: Sendable {
 
     package func stop() { thread.stop() }
 
-    /// A request for the application.
-    struct Admitted {
-        let request: ClientRequest
-        let upstream: UpstreamClient
-        let address: ApplicationAddress?
-    }
-
-    /// Returns the request for the application, or throws why `caller` may not make it.
-    func admit(_ head: ClientRequest, from caller: String) throws(ProxyRefusal) -> Admitted {
+    /// Makes of `request` the one for the application, or throws why `caller` may not make it.
+    ///
+    /// - Returns: how the application and the client see its address; `nil` for a visitor.
+    func admit(_ request: inout ClientRequest, from caller: String) throws(ProxyRefusal)
+        -> ApplicationAddress?
+    {
         guard let upstream else {
             throw counted(
                 ProxyRefusal(.noUpstream, "It has no application; start its pingd with --upstream.")
             )
         }
-        guard settings.methods.isEmpty || settings.methods.contains(head.method.name) else {
-            throw counted(
-                ProxyRefusal(
-                    forbidding: .method,
-                    "It does not allow the method \(head.method.name)"
-                )
-            )
-        }
-        guard let target = allowed(head.target) else {
-            throw counted(ProxyRefusal(forbidding: .path, "It does not allow that path"))
-        }
+        if !settings.methods.isEmpty || !settings.paths.isEmpty { try restrict(&request) }
         // Only a public listener proxies `Host`. Its visitors must not learn this node's name from
         // an application that shows its requests.
-        let isPublic: Bool = head.contains(.host)
-        let address = PublicAddress(forwardedIn: head).map {
+        let isPublic: Bool = request.contains(.host)
+        let address = PublicAddress(forwardedIn: request).map {
             ApplicationAddress(
                 authority,
                 isSecure: upstream.address.isSecure,
@@ -131,9 +118,13 @@ package final class ProxyBackend: Sendable {
             )
         }
         let keepsHost: Bool =
-            address == nil && head.containsOnce(.host) && !head.contains(.connection)
-        var request: ClientRequest = head
-        request.target = target
+            address == nil && request.containsOnce(.host) && !request.contains(.connection)
+        let host: String? = keepsHost ? nil : address?.authority ?? request[.host] ?? authority
+        let offer: UpgradeOffer? = request.isUpgrade ? UpgradeOffer(request[.upgrade]) : nil
+        if isPublic { request.timeout = Self.timeout(in: request) }
+        if request.logsInConnection {
+            request.loginOwner = Self.owner(ofLogin: request.fields, at: caller)
+        }
         // The fields are filtered here too, because the peer may not have done it.
         request.dropHopByHop()
         request.drop(.answered | .betweenNodes | (keepsHost ? .none : .host))
@@ -141,21 +132,23 @@ package final class ProxyBackend: Sendable {
         if !isPublic, caller != name { request.added.append(.via, via) }
         address?.translateRequest(&request.fields)
         if address?.publicAddress.prefix.isEmpty == true { request.fields.remove(.forwardedPrefix) }
-        if !keepsHost {
-            request.added.append(.host, address?.authority ?? head[.host] ?? authority)
+        if let host { request.added.append(.host, host) }
+        if let offer { request.added.append(.upgrade, offer.text) }
+        // The bytes of the other protocol are no body.
+        if request.isUpgrade { request.length = .none }
+        return address
+    }
+
+    /// Throws unless the method and the path are allowed.
+    private func restrict(_ request: inout ClientRequest) throws(ProxyRefusal) {
+        guard settings.methods.isEmpty || settings.methods.contains(request.method.name) else {
+            let sentence: String = "It does not allow the method \(request.method.name)"
+            throw counted(ProxyRefusal(forbidding: .method, sentence))
         }
-        if head.isUpgrade {
-            if let offer = UpgradeOffer(head[.upgrade]) {
-                request.added.append(.upgrade, offer.text)
-            }
-            // The bytes of the other protocol are no body.
-            request.length = .none
+        guard let target = allowed(request.target) else {
+            throw counted(ProxyRefusal(forbidding: .path, "It does not allow that path"))
         }
-        if isPublic { request.timeout = Self.timeout(in: head) }
-        if request.logsInConnection {
-            request.loginOwner = Self.owner(ofLogin: head.fields, at: caller)
-        }
-        return Admitted(request: request, upstream: upstream, address: address)
+        request.target = target
     }
 
     /// The `timeout` of a visitor's site.

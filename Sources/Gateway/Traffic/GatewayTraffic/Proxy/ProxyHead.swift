@@ -36,7 +36,7 @@ package struct ProxyHead: Sendable {
     ) throws(Problem) -> ClientRequest {
         guard !hasPassed(request.fields) else { throw .proxyLoop }
         var head = ClientRequest(
-            passing: request,
+            passing: request.head,
             to: request.rawQuery.map { target.path + "?" + $0 } ?? target.path
         )
         // `Forwarded` names the host.
@@ -44,9 +44,11 @@ package struct ProxyHead: Sendable {
         let earlier = ForwardedAddress(request)
         head.dropForgeries(isFromProxy: earlier.isBelieved, mayChangePath: earlier.isBelieved)
         if hidesToken, head.contains(.authorization) { head.fields.remove(.authorization) }
+        head.added.reserve(320)
         head.added.append(.via, request.version == .http10 ? viaHTTP10 : viaHTTP11)
         addAddresses(request, target.address, after: earlier, to: &head.added)
-        head.addIDAndUpgrade(of: request)
+        if !head.contains(.requestID) { head.added.append(.requestID, request.id) }
+        head.addUpgrade(of: request.head)
         return head
     }
 
@@ -96,7 +98,7 @@ package struct ProxyHead: Sendable {
 
 extension ClientRequest {
     /// A client's request as an intermediary passes it on, before the filters of its listener.
-    init(passing request: Request, to target: String) {
+    init(passing request: borrowing RequestHead, to target: consuming String) {
         let length: Length =
             switch request.length {
             case .none: .none
@@ -110,16 +112,14 @@ extension ClientRequest {
             length: length,
             expectsContinue: request.expectsContinue
         )
-        added.reserve(320)
         dropHopByHop()
     }
 
-    /// Completes the head with the request's ID, and its wish for another protocol.
+    /// Completes the head with the request's wish for another protocol.
     ///
     /// A server may ignore the wish (RFC 9110 §7.8), and this one does if the request has a body,
     /// and for HTTP/2, which every client can do without.
-    mutating func addIDAndUpgrade(of request: Request) {
-        if !contains(.requestID) { added.append(.requestID, request.id) }
+    mutating func addUpgrade(of request: RequestHead) {
         guard let offer = UpgradeOffer(request.fields.wantedUpgrade), request.version == .http11,
             length == .none
         else { return }

@@ -94,10 +94,10 @@ package final class RequestProxy: Sendable {
         to destination: Destination,
         for site: SiteTally? = nil
     ) -> StreamedReply {
-        var record = RequestRecord()
-        record.site = site
-        if case .service(let route) = destination { record.service = route.series }
-        let hops = ForwardLimit(request, hops: hops(to: destination))
+        let series: TrafficSeries? =
+            if case .service(let route) = destination { route.series } else { nil }
+        var record = RequestRecord(at: series, of: site)
+        let hops = ForwardLimit(request.head, hops: hops(to: destination))
         if case .reached = hops { return .now(ForwardLimit.response(to: request.method)) }
         var head: ClientRequest
         do throws(Problem) { head = try frontend.head(of: request) } catch {
@@ -111,31 +111,48 @@ package final class RequestProxy: Sendable {
         }
         let policy: SitePolicy? = frontend.policy
         var listener: any ClientListener
-        if let policy, policy.buffers, uploads.collects(head, request.fields) {
-            head.expectsContinue = false
-            record.describe(request, at: frontend)
-            listener = HeldUpload(
-                after: request.fields,
-                policy,
-                within: uploads,
-                among: openRequests
-            ) { [self, head, record] outcome in
-                guard case .collected(let length, let wanted) = outcome else {
-                    return note(outcome, in: record)
-                }
-                var head: ClientRequest = head
-                // Django takes a body in chunks for an empty one.
-                if let length { head.length = .known(length) }
-                return exchange(head, request, frontend, destination, record, held: wanted)
-            }
+        if let policy, policy.buffers, uploads.collects(head, request.head.fields) {
+            listener = hold(consume head, request, frontend, destination, consume record, policy)
         } else {
-            listener = exchange(head, request, frontend, destination, record, held: nil)
+            listener = exchange(
+                consume head,
+                request,
+                frontend,
+                destination,
+                consume record,
+                held: nil
+            )
         }
         if policy?.compresses == true { listener = GzipResponse(to: request, of: listener) }
         return .attach(timeout: timeout(of: policy), listener)
     }
 
+    /// Collects an upload before its exchange begins.
+    @inline(never)
+    private func hold(
+        _ head: consuming ClientRequest,
+        _ request: Request,
+        _ frontend: any Frontend,
+        _ destination: Destination,
+        _ record: consuming RequestRecord,
+        _ policy: SitePolicy
+    ) -> HeldUpload {
+        head.expectsContinue = false
+        record.describe(request, at: frontend)
+        return HeldUpload(after: request.fields, policy, within: uploads, among: openRequests) {
+            [self, head = consume head, record = consume record] outcome in
+            guard case .collected(let length, let wanted) = outcome else {
+                return note(outcome, in: record)
+            }
+            var head: ClientRequest = head
+            // Django takes a body in chunks for an empty one.
+            if let length { head.length = .known(length) }
+            return exchange(head, request, frontend, destination, record, held: wanted)
+        }
+    }
+
     /// `held` are the bytes that come unasked from a `HeldUpload`.
+    @inline(__always)
     private func exchange(
         _ head: consuming ClientRequest,
         _ request: Request,
@@ -145,7 +162,7 @@ package final class RequestProxy: Sendable {
         held: Int?
     ) -> Exchange {
         // A body from the disk comes at the instance's pace, so a refusal follows within this.
-        let kept = KeptBody(held: held.map { max($0, KeptBody.limit) } ?? 0)
+        let kept: KeptBody? = held.map { KeptBody(held: max($0, KeptBody.limit)) }
         let failover = Failover(
             head,
             to: destination,
@@ -176,7 +193,7 @@ package final class RequestProxy: Sendable {
             record.bytesIn = bytes
         case .tooLarge(let bytes):
             record.status = Int(HTTPStatus.contentTooLarge.code)
-            record.error = RequestRecord.bodyTooLarge
+            record.words.error = RequestRecord.bodyTooLarge
             record.bytesIn = bytes
         case .collected: break
         }
@@ -231,8 +248,9 @@ enum ForwardLimit: Equatable {
     case reached
 
     /// - `hops`: the number of intermediaries up to the application.
-    init(_ request: Request, hops: @autoclosure () -> UInt32) {
-        guard let text = request.fields[.maxForwards], !text.isEmpty,
+    init(_ request: borrowing RequestHead, hops: @autoclosure () -> UInt32) {
+        guard request.fields.contains(.maxForwards), let text = request.fields[.maxForwards],
+            !text.isEmpty,
             [.options, .other("TRACE")].contains(request.method),
             text.utf8.allSatisfy({ (0x30...0x39).contains($0) })
         else {

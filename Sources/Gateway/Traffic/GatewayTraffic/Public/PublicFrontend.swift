@@ -32,6 +32,8 @@ final class PublicFrontend: Frontend {
     private let hostPasswords: [PasswordFile]
     private let cookie: StickyCookie?
     private let isStickyByAddress: Bool
+    /// What each request gets.
+    private let ownFields: HeaderFields
 
     init(
         _ settings: PublicSettings,
@@ -48,6 +50,12 @@ final class PublicFrontend: Frontend {
         self.hostPasswords = hostPasswords
         cookie = stickiness == .cookie ? service.map(StickyCookie.init) : nil
         isStickyByAddress = stickiness == .address
+        var own: HeaderFields = ["CDN-Loop": Self.pseudonym]
+        own.append(.forwardedProto, isSecure ? "https" : "http")
+        if let timeout = site.timeout {
+            own.append(.pingdTimeout, "\(timeout.nanoseconds / 1_000_000)")
+        }
+        ownFields = own
     }
 
     var policy: SitePolicy? { site }
@@ -59,32 +67,31 @@ final class PublicFrontend: Frontend {
     // MARK: The request
 
     func head(of request: Request) throws(Problem) -> ClientRequest {
-        let fields: HeaderFields = request.fields
-        guard !Self.isInLoop(fields) else { throw .proxyLoop }
+        let received: RequestHead = request.head
+        guard !Self.isInLoop(received.fields) else { throw .proxyLoop }
         let isFromProxy: Bool = proxies.contains(request.client)
-        var head = ClientRequest(passing: request, to: request.rawTarget)
+        var head = ClientRequest(passing: received, to: received.pathAndQuery)
         // With `X-Forwarded-Prefix`, the instance's node would rewrite addresses.
-        head.drop(.host | .answered | .ofNodes | .forwarding)
+        head.drop(.answered | .ofNodes | .forwarding)
         // Few proxies remove the fields that change the path.
         head.dropForgeries(isFromProxy: isFromProxy, mayChangePath: false)
-        // Added anew, because `Connection: Host` would remove it.
-        let host: String = fields[.host] ?? ""
-        head.added.append(.host, host)
-        head.added.append(.cdnLoop, Self.pseudonym)
+        head.add(ownFields, room: 192)
+        // `Connection: Host` has removed it.
+        if !head.contains(.host) { head.added.append(.host, like: .host, of: received.fields) }
         var clients: String = request.clientHost
         if isFromProxy {
-            clients = (fields.values(of: .forwardedFor) + [clients]).filter { !$0.isEmpty }.joined(
-                separator: ", "
-            )
+            clients = (received.fields.values(of: .forwardedFor) + [clients]).filter { !$0.isEmpty }
+                .joined(separator: ", ")
         }
         if !clients.isEmpty { head.added.append(.forwardedFor, clients) }
-        head.added.append(.forwardedHost, isFromProxy ? fields[.forwardedHost] ?? host : host)
-        head.added.append(.forwardedProto, isSecure ? "https" : "http")
-        head.addIDAndUpgrade(of: request)
+        let host: FieldToken =
+            isFromProxy && received.fields.contains(.forwardedHost) ? .forwardedHost : .host
+        head.added.append(.forwardedHost, like: host, of: received.fields)
+        if !head.contains(.requestID) { head.added.append(.requestID, request.id) }
+        head.addUpgrade(of: received)
         cookie?.remove(from: &head.fields)
-        if site.passwords != nil || hasPasswordOfHost(fields) { head.fields.remove(.authorization) }
-        if let timeout = site.timeout {
-            head.added.append(.pingdTimeout, "\(timeout.nanoseconds / 1_000_000)")
+        if site.passwords != nil || hasPasswordOfHost(received.fields) {
+            head.fields.remove(.authorization)
         }
         return head
     }
@@ -201,7 +208,7 @@ extension Response {
 extension Request {
     /// The response to a call of gRPC, which needs HTTP/2 up to the application; gRPC-Web does not.
     var refusalOfGRPC: Response? {
-        guard isHTTP2, fields[.contentType]?.part(before: "+") == "application/grpc" else {
+        guard isHTTP2, head.fields[.contentType]?.part(before: "+") == "application/grpc" else {
             return nil
         }
         let fields: HeaderFields = [

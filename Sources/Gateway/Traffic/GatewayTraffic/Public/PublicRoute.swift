@@ -174,7 +174,7 @@ package final class PublicRoute: Sendable {
         }
         let isChallenge: Bool = ChallengeFiles.isChallenge(path)
         if isChallenge, let reply = challenge(request, client, rules.settings) { return reply }
-        guard let (host, site) = rules.sites.site(at: request.fields[.host] ?? "") else {
+        guard let (host, site) = rules.sites.site(at: request.head.fields[.host] ?? "") else {
             // A browser reuses a connection for each host of its certificate, until it gets 421.
             let status: HTTPStatus = request.isHTTP2 ? HTTPStatus(421) : .notFound
             return answer(request, rules.strangers, .bare(status), error: "not-found")
@@ -282,7 +282,7 @@ package final class PublicRoute: Sendable {
     ) -> StreamedReply {
         var record = RequestRecord(request, at: frontend)
         record.status = Int(response.status.code)
-        record.error = error
+        record.words.error = error
         monitor.note(record)
         return .now(frontend.site.applied(to: response))
     }

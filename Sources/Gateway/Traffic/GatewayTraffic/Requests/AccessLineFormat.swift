@@ -39,10 +39,10 @@ struct AccessLineFormat: Sendable {
     }
 
     private static func put(_ record: RequestRecord, _ line: inout ShortText) {
-        switch record.subject {
+        switch record.words.subject {
         case nil: break
         case .request(let request):
-            let client: String = record.forwardedClient ?? host(request.client)
+            let client: String = record.words.forwardedClient ?? host(request.client)
             put(#","client":""#, client, &line, limit: nameBytes)
             put(#","scheme":""#, request.scheme, &line, limit: nameBytes)
             if request.isHTTP2 { line.put(#","protocol":"HTTP/2""#) }
@@ -64,10 +64,10 @@ struct AccessLineFormat: Sendable {
         put(#","member":""#, record.instance?.key.instance?.member, &line)
         put(#","instance":""#, record.instance?.key.instance?.id?.text, &line, limit: nameBytes)
         put(#","status":"#, number: record.status, &line)
-        put(#","error":""#, record.error, &line)
+        put(#","error":""#, record.words.error, &line)
         put(#","clientEnd":""#, record.departure?.rawValue, &line)
-        put(#","reason":""#, record.reason?.sentence, &line, limit: reasonBytes)
-        put(#","repeatedAfter":""#, record.retriedAfter, &line, limit: reasonBytes)
+        put(#","reason":""#, record.words.reason?.sentence, &line, limit: reasonBytes)
+        put(#","repeatedAfter":""#, record.words.retriedAfter, &line, limit: reasonBytes)
         put(#","attempts":"#, number: record.attempts, &line)
         if let at = record.response?.at { put(#","responseMs":"#, time: at - record.start, &line) }
         put(#","durationMs":"#, time: MonotonicClock.now - record.start, &line)

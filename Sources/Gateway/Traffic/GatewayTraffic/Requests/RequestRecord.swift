@@ -24,11 +24,22 @@ struct RequestRecord: Sendable {
         clientLeft, bodyTooLarge, "head-too-large", "invalid-request", "forward-removed",
     ]
 
-    /// `nil` until `describe`, which only the access log needs.
-    private(set) var subject: Subject?
+    /// What only an error or the access log needs.
+    struct Words: Blank, Sendable {
+        /// `nil` until `describe`.
+        var subject: Subject?
+        /// The client's IP address as a trusted proxy has given it.
+        var forwardedClient: String?
+        /// The code of the error if the application's response is missing or incomplete.
+        var error: String?
+        /// Explains `error`, or how the last attempt has failed.
+        var reason: FailureReason?
+        /// The reasons of the attempts before the last one.
+        var retriedAfter: String?
+    }
+
+    @Rare var words: Words
     let start: Instant = MonotonicClock.now
-    /// The client's IP address as a trusted proxy has given it.
-    var forwardedClient: String?
     /// Only a name that a member or a setting has, so that clients cannot make up names.
     var service: TrafficSeries?
     var site: SiteTally?
@@ -37,60 +48,60 @@ struct RequestRecord: Sendable {
     var attempts: Int = 0
     /// The status that the client got; `nil` without a response, and for a connection.
     var status: Int?
-    /// The code of the error if the application's response is missing or incomplete.
-    var error: String?
-    /// How the client has gone, if `error` is `clientLeft` or the protocol was another.
+    /// How the client has gone, if the error is `clientLeft` or the protocol was another.
     var departure: ClientEnd?
-    /// Explains `error`, or how the last attempt has failed.
-    var reason: FailureReason?
-    /// The reasons of the attempts before the last one.
-    var retriedAfter: String?
     /// Bytes of content from the client.
     var bytesIn: Int = 0
     /// Bytes of the application's content for the client.
     var bytesOut: Int = 0
     /// When the application's response began, and when the attempt that got it did.
     var response: (at: Instant, attempt: Instant?)?
-    /// Whether the client has caused `error`, although its code does not say so.
+    /// Whether the client has caused the error, although its code does not say so.
     var isClientsFault: Bool = false
     /// Whether the monitor has counted the request before its end.
     var isCounted: Bool = false
 
-    init(_ subject: Subject? = nil) { self.subject = subject }
+    init(at service: TrafficSeries? = nil, of site: SiteTally? = nil) {
+        self.service = service
+        self.site = site
+    }
+
+    init(_ subject: Subject) { words.subject = subject }
 
     init(_ request: Request, at frontend: any Frontend) { describe(request, at: frontend) }
 
     mutating func describe(_ request: Request, at frontend: any Frontend) {
-        subject = .request(request)
-        forwardedClient = frontend.forwardedClient(of: request)
+        words.subject = .request(request)
+        words.forwardedClient = frontend.forwardedClient(of: request)
     }
 
     init(_ stream: RefusedStream) {
-        subject = .refusedStream(stream)
+        words.subject = .refusedStream(stream)
         status = stream.status.map { Int($0.code) }
-        error = "stream-refused"
-        reason = FailureReason(stream.sentence)
+        words.error = "stream-refused"
+        words.reason = FailureReason(stream.sentence)
     }
 
     mutating func leave(_ departure: ClientEnd?) {
-        error = Self.clientLeft
+        words.error = Self.clientLeft
         self.departure = departure
     }
 
     mutating func fail(with problem: Problem) {
-        error = problem.body.code
-        if reason == nil { reason = FailureReason(problem.body.detail) }
+        words.error = problem.body.code
+        if words.reason == nil { words.reason = FailureReason(problem.body.detail) }
     }
 
     /// Notes how the last attempt has failed, though the client may get an earlier one's error.
     mutating func noteLastAttempt(_ problem: Problem, _ failure: AttemptFailure) {
-        reason = FailureReason(problem.body.detail, isInResponse: failure == .badResponse)
+        words.reason = FailureReason(problem.body.detail, isInResponse: failure == .badResponse)
     }
 
     /// Notes a failed attempt whose request goes on, and counts it against the present `instance`.
     mutating func noteRetry(after problem: Problem, _ monitor: RequestMonitor) {
         let reason = FailureReason(problem.body.detail)
-        retriedAfter = retriedAfter.map { "\($0) \(reason.sentence)" } ?? reason.sentence
+        words.retriedAfter =
+            words.retriedAfter.map { "\($0) \(reason.sentence)" } ?? reason.sentence
         guard service != nil, let instance else { return }
         monitor.noteRetried(
             at: instance,
@@ -111,8 +122,10 @@ struct RequestRecord: Sendable {
     /// The error or the status, if the service has failed its client.
     var failure: RequestFailure? {
         if response != nil, let status, status >= 500 { return RequestFailure("status \(status)") }
-        guard let error, !isClientsFault, !Self.clientErrors.contains(error) else { return nil }
-        return RequestFailure(error, reason)
+        guard let error = words.error, !isClientsFault, !Self.clientErrors.contains(error) else {
+            return nil
+        }
+        return RequestFailure(error, words.reason)
     }
 }
 

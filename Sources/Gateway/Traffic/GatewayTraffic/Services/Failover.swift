@@ -27,14 +27,16 @@ struct Failover: ~Copyable {
     private var waitingSince: Instant?
     /// `nil` for a member's upstream, between two attempts, and once the request has ended.
     private(set) var attempt: ServiceRoute.Attempt?
-    /// The body so far; `nil` if it is no longer buffered.
+    /// False once the body has become too large to keep, or a response has begun.
+    private(set) var isRepeatable: Bool = true
+    /// The body so far; `nil` before its first byte, and unless the request `isRepeatable`.
     private(set) var body: KeptBody?
     /// The error of an attempt that may have been carried out.
     ///
     /// The client gets it in place of a later error, which could say that nothing was done.
-    private(set) var doubt: Problem?
+    @Rare private(set) var doubt: Problem?
     /// Why the request has last had to wait.
-    private(set) var obstacle: Problem?
+    @Rare private(set) var obstacle: Problem?
 
     private var roster: Roster { traffic.roster }
 
@@ -42,7 +44,7 @@ struct Failover: ~Copyable {
         _ head: borrowing ClientRequest,
         to destination: RequestProxy.Destination,
         key: Affinity?,
-        _ body: KeptBody,
+        _ body: KeptBody?,
         _ traffic: ServiceTraffic
     ) {
         self.traffic = traffic
@@ -59,7 +61,7 @@ struct Failover: ~Copyable {
 
     /// Returns the member for an attempt; `nil` if the request should wait, and then begin again.
     mutating func begin() throws(Problem) -> String? {
-        if body == nil, let obstacle { throw obstacle }
+        if !isRepeatable, let obstacle { throw obstacle }
         do { return try choose() } catch {
             let isExpected: Bool =
                 if case .service(let route) = destination {
@@ -80,13 +82,13 @@ struct Failover: ~Copyable {
         case .service(let route):
             let resolved: ServiceRoute.Resolved =
                 try route.resolve(in: roster, needsAllMembers: key?.needsAllMembers == true)
-            attempt = traffic.begin(
-                on: route,
-                among: route.candidates(of: resolved),
-                key: key
-            )
-            guard let attempt else { throw .noHealthyInstance(resolved.service) }
-            return attempt.member
+            let placed: ServiceRoute.Placed = route.place(resolved)
+            guard let first = traffic.begin(on: route, among: placed.candidates, key: key) else {
+                throw .noHealthyInstance(resolved.service)
+            }
+            let member: String = first.member
+            attempt = first
+            return member
         }
     }
 
@@ -100,7 +102,7 @@ struct Failover: ~Copyable {
     {
         // The member's stop has limits of its own, so the time counts from its end.
         if case .rejected(.busy) = failure, roster.isEnding(member) { waitingSince = nil }
-        guard failure.isAbsence, body != nil, roster.isRestarting(member), beginWait(for: problem)
+        guard failure.isAbsence, isRepeatable, roster.isRestarting(member), beginWait(for: problem)
         else { return false }
         end()
         return true
@@ -124,14 +126,19 @@ struct Failover: ~Copyable {
     }
 
     mutating func keep(_ content: [UInt8]) {
-        if body?.add(content) == false { body = nil }
+        if keptBody()?.add(content) == false { (isRepeatable, body) = (false, nil) }
     }
 
-    mutating func keep(trailers: HeaderFields) { body?.trailers = trailers }
+    mutating func keep(trailers: HeaderFields) { keptBody()?.trailers = trailers }
+
+    private mutating func keptBody() -> KeptBody? {
+        if isRepeatable, body == nil { body = KeptBody(held: 0) }
+        return body
+    }
 
     /// Notes the head of the response, after which the request has no retry.
     mutating func responded(_ status: HTTPStatus, at now: Instant) {
-        body = nil
+        (isRepeatable, body) = (false, nil)
         let target: QuickTargets.Digest = history.target
         attempt?.responded(to: target, status: Int(status.code), at: now)
     }
@@ -140,7 +147,7 @@ struct Failover: ~Copyable {
     mutating func move(after failure: AttemptFailure, _ problem: Problem)
         -> String?
     {
-        guard let former = attempt, body != nil,
+        guard let former = attempt, isRepeatable,
             let next = traffic.retry(former, key: key, after: failure, &history)
         else { return nil }
         end(after: failure)
@@ -157,37 +164,31 @@ struct Failover: ~Copyable {
 }
 
 /// The body of a request, kept so that another instance can get it.
-struct KeptBody: Sendable {
+final class KeptBody {
     /// Bytes of one body.
     static let limit: Int = 1 << 20
     /// Bytes of all bodies of the process.
     private static let totalLimit: Int = 64 << 20
     private static let total = Atomic<Int>(0)
 
-    /// The bytes that one body has taken of `total`, until it is released.
-    private final class Share: Sendable {
-        let bytes = Atomic<Int>(0)
-
-        deinit { KeptBody.total.subtract(bytes.load(ordering: .relaxed), ordering: .relaxed) }
-    }
-
     private(set) var content: [UInt8] = []
     /// `nil` until the body has ended.
     var trailers: HeaderFields?
-    private var share: Share?
+    /// The bytes that this body has taken of `total`.
+    private var share: Int = 0
     /// The first bytes, which a `HeldUpload` has counted against its own limits.
     private let held: Int
 
     init(held: Int) { self.held = held }
 
+    deinit { Self.total.subtract(share, ordering: .relaxed) }
+
     /// Returns false if the body has become too large to keep.
-    mutating func add(_ bytes: [UInt8]) -> Bool {
+    func add(_ bytes: [UInt8]) -> Bool {
         let beyond: Int = content.count + bytes.count - held
         guard beyond <= Self.limit else { return false }
         if case let count = min(beyond, bytes.count), count > 0 {
-            let share = share ?? Share()
-            self.share = share
-            share.bytes.add(count, ordering: .relaxed)
+            share += count
             guard Self.total.add(count, ordering: .relaxed).newValue <= Self.totalLimit else {
                 return false
             }

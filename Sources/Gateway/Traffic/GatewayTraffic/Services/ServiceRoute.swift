@@ -34,6 +34,17 @@ final class ServiceRoute: Sendable {
         }
     }
 
+    /// The instances for HTTP of one `Resolved`, which lead to their records without a search.
+    final class Placed: Sendable {
+        fileprivate let origin: Resolved
+        let candidates: Candidates
+
+        fileprivate init(_ origin: Resolved, in balancer: inout Balancer) {
+            self.origin = origin
+            candidates = balancer.place(origin.service.candidates)
+        }
+    }
+
     /// One request at one instance.
     struct Attempt: Sendable {
         let route: ServiceRoute
@@ -70,10 +81,26 @@ final class ServiceRoute: Sendable {
         var balancer = Balancer(seed: .random(in: 0 ... .max))
         var budget: RetryBudget
         var quick = QuickTargets()
-        /// The candidates of one `Resolved`, with their slots in `balancer`.
-        var placed: (of: Resolved, candidates: Candidates)?
+        private var placed: Placed?
         /// By their slots; `nil` for one that has had no request.
-        var instances: [RouteInstance?] = []
+        private var instances: [RouteInstance?] = []
+
+        init(at now: Instant) { budget = RetryBudget(at: now) }
+
+        mutating func place(_ resolved: Resolved) -> Placed {
+            if let placed, placed.origin === resolved { return placed }
+            let next = Placed(resolved, in: &balancer)
+            placed = next
+            return next
+        }
+
+        mutating func instance(_ key: InstanceKey, of route: ServiceRoute) -> RouteInstance {
+            while instances.count <= key.slot { instances.append(nil) }
+            if let known = instances[key.slot], known.key == key { return known }
+            let instance = RouteInstance(key, of: route.name, isLocal: route.isLocal(key.member))
+            instances[key.slot] = instance
+            return instance
+        }
     }
 
     private struct State: Sendable {
@@ -121,16 +148,12 @@ final class ServiceRoute: Sendable {
 
     // MARK: Attempts
 
-    /// The instances for HTTP, which lead to their records without a search.
-    func candidates(of resolved: Resolved) -> Candidates {
+    func place(_ resolved: Resolved) -> Placed {
         state.withLock { state in
-            if state.load?.placed?.of !== resolved {
-                var load: Load =
-                    state.load.take() ?? Load(budget: RetryBudget(at: MonotonicClock.now))
-                load.placed = (resolved, load.balancer.place(resolved.service.candidates))
-                state.load = load
-            }
-            return state.load?.placed?.candidates ?? Candidates([])
+            if let placed = state.load?.place(resolved) { return placed }
+            var load = Load(at: MonotonicClock.now)
+            defer { state.load = load }
+            return load.place(resolved)
         }
     }
 
@@ -138,8 +161,10 @@ final class ServiceRoute: Sendable {
     func begin(among candidates: Candidates, key: Affinity?) -> Attempt? {
         let now: Instant = MonotonicClock.now
         return state.withLock { state in
-            if state.load == nil { state.load = Load(budget: RetryBudget(at: now)) }
-            state.load?.budget.earn()
+            if state.load?.budget.earn() == nil {
+                state.load = Load(at: now)
+                state.load?.budget.earn()
+            }
             return choose(among: candidates, key, &state, at: now)
         }
     }
@@ -167,23 +192,11 @@ final class ServiceRoute: Sendable {
         _ state: inout State,
         at now: Instant
     ) -> Attempt? {
-        guard let instance = state.load?.balancer.begin(among: candidates, for: key, at: now) else {
-            return nil
-        }
+        guard let chosen = state.load?.balancer.begin(among: candidates, for: key, at: now),
+            let target = state.load?.instance(chosen, of: self)
+        else { return nil }
         state.lastAttempt += 1
-        let number: UInt64 = state.lastAttempt
-        let target: RouteInstance = target(of: instance, in: &state)
-        return Attempt(route: self, number: number, target: target, start: now)
-    }
-
-    private func target(of key: InstanceKey, in state: inout State) -> RouteInstance {
-        while let count = state.load?.instances.count, count <= key.slot {
-            state.load?.instances.append(nil)
-        }
-        if let known = state.load?.instances[key.slot], known.key == key { return known }
-        let instance = RouteInstance(key, of: name, isLocal: isLocal(key.member))
-        state.load?.instances[key.slot] = instance
-        return instance
+        return Attempt(route: self, number: state.lastAttempt, target: target, start: now)
     }
 
     func end(_ attempt: Attempt, hasFailed: Bool) {

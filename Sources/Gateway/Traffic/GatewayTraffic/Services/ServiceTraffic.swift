@@ -63,7 +63,8 @@ package final class ServiceTraffic: Sendable {
         -> ServiceRoute.Attempt?
     {
         defer { keepWatching() }
-        return route.begin(among: reachable(all), key: key)
+        guard let some = reachable(among: all) else { return route.begin(among: all, key: key) }
+        return route.begin(among: some, key: key)
     }
 
     /// Chooses another instance for a request that has failed; `nil` if there is no retry.
@@ -82,7 +83,7 @@ package final class ServiceTraffic: Sendable {
         let retry: ServiceRoute.Retry =
             former.route.retry(after: failure, key: key) { quick in
                 next.candidates(after: failure, at: former.instance, among: all, quick)
-                    .map(reachable)
+                    .map { reachable(among: $0) ?? $0 }
             }
         if case .overBudget = retry { counts.retriesDenied.increment() }
         guard case .begun(let attempt) = retry else { return nil }
@@ -101,9 +102,11 @@ package final class ServiceTraffic: Sendable {
     }
 
     /// Leaves out the members that this node cannot reach, unless no other is left to try.
-    private func reachable(_ all: Candidates) -> Candidates {
+    ///
+    /// - Returns: `nil` if it reaches all members.
+    private func reachable(among all: Candidates) -> Candidates? {
         let routes: [String: LaneRoute] = lanes.all
-        guard routes.values.contains(.unreachable) else { return all }
+        guard routes.values.contains(.unreachable) else { return nil }
         return all.preferring { routes[$0.key.member] != .unreachable }
     }
 

@@ -19,18 +19,17 @@ package struct ResponseTimes: Equatable, Sendable {
     static func bucket(of time: Duration) -> Int {
         let microseconds: Int64 = time.nanoseconds / 1_000
         let bounds: [Int64] = bounds
-        var range: Range<Int> = 0..<bounds.count - 1
-        while !range.isEmpty {
-            let middle: Int = range.lowerBound + range.count / 2
-            range =
-                microseconds <= bounds[middle]
-                ? range.lowerBound..<middle : middle + 1..<range.upperBound
-        }
-        return range.lowerBound
+        var bucket: Int = 0
+        // First the power of ten, and then the step within it.
+        while bucket + 10 < bounds.count, microseconds > bounds[bucket + 9] { bucket += 10 }
+        while bucket + 1 < bounds.count, microseconds > bounds[bucket] { bucket += 1 }
+        return bucket
     }
 
     package mutating func add(_ count: Int, to bucket: Int) {
-        guard count > 0, Self.bounds.indices.contains(bucket) else { return }
+        guard count > 0, bucket >= 0, bucket < counts.count || bucket < Self.bounds.count else {
+            return
+        }
         while counts.count <= bucket { counts.append(0) }
         counts[bucket] += count
     }
