@@ -1,0 +1,238 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Counts the instructions of one request with callgrind, for pingd and for haproxy.
+
+The count is that of the whole process, between two moments under load. With --check, only pingd is
+counted, and must keep the budgets of budgets.json. Called by: scripts/bench instructions, .ci/run
+"""
+
+import argparse
+import contextlib
+import http.client
+import json
+import os
+import random
+import re
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+BUDGETS: Path = Path(__file__).with_name("budgets.json")
+# A count far below its budget fails too, so that a gain is recorded, and then kept.
+LOWEST_SHARE: float = 0.8
+REQUESTS: int = 3200
+HOST: str = "shop.example"
+BROWSER: dict[str, str] = {
+    "user-agent": "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) "
+    "Chrome/130.0.0.0 Safari/537.36",
+    "accept": "text/html,application/xhtml+xml,application/xml;q=0.9,image/avif,*/*;q=0.8",
+    "accept-encoding": "gzip, deflate, br, zstd",
+    "accept-language": "en-GB,en;q=0.9",
+    "referer": f"https://{HOST}/offers/index.html",
+    "sec-fetch-dest": "document",
+    "sec-fetch-mode": "navigate",
+    "sec-fetch-site": "same-origin",
+    "sec-ch-ua-platform": '"Linux"',
+    "cookie": "session=5f0c2d7be41a49d3a86b17c90e3f62aa; theme=dark",
+}
+
+
+@dataclass(frozen=True)
+class Case:
+    """One kind of request; without instances, it goes to the API."""
+
+    title: str
+    instances: int = 1
+    is_http2: bool = False
+
+
+CASES: dict[str, Case] = {
+    "http1": Case("GET of 1 KiB with a browser's head"),
+    "http2": Case("the same over HTTP/2 with TLS", is_http2=True),
+    "instances": Case("with 500 instances", instances=500),
+    "members": Case("GET /members", instances=0),
+}
+
+
+def free_ports(count: int) -> list[int]:
+    """Ports below those that the system gives to connections."""
+    ports: list[int] = []
+    for port in random.sample(range(20000, 32000), 200):
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("", port))
+            ports.append(port)
+    return ports[:count]
+
+
+def quietly(*command: str | Path) -> str:
+    return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+
+
+@contextlib.contextmanager
+def running(command: list[str], log: Path) -> Iterator[subprocess.Popen[bytes]]:
+    with log.open("w") as output:
+        process = subprocess.Popen(command, stdout=output, stderr=output)
+    try:
+        yield process
+    except BaseException:
+        print(log.read_text(), file=sys.stderr)
+        raise
+    finally:
+        process.kill()
+        process.wait()
+
+
+def wait_until(holds: Callable[[], bool], what: str) -> None:
+    """A program starts slowly under valgrind."""
+    end = time.monotonic() + 180
+    while time.monotonic() < end:
+        with contextlib.suppress(ConnectionError):
+            if holds():
+                return
+        time.sleep(0.2)
+    raise TimeoutError(what)
+
+
+class Stage:
+    """The files and ports of one case, and the commands of its programs."""
+
+    def __init__(self, case: Case, folder: Path) -> None:
+        self.case, self.folder = case, folder
+        self.gossip, self.api, self.public, self.upstream = free_ports(4)
+        self.instances: list[str] = [
+            f"127.0.{1 + number // 250}.{1 + number % 250}:{self.upstream}"
+            for number in range(case.instances)
+        ]
+        folder.chmod(0o755)
+        (folder / "page").write_text("x" * 1024)
+        self.pem: Path = folder / "site.pem"
+        quietly(
+            *("openssl", "req", "-x509", "-nodes", "-newkey", "ec"),
+            *("-pkeyopt", "ec_paramgen_curve:prime256v1", "-subj", f"/CN={HOST}"),
+            *("-addext", f"subjectAltName=DNS:{HOST}", "-keyout", self.pem, "-out", self.pem),
+        )
+        scheme = "https" if case.is_http2 else "http"
+        targets = [f"{scheme}://{HOST}/page?v={os.urandom(4).hex()}" for _ in range(REQUESTS)]
+        if not case.instances:
+            targets = [f"http://127.0.0.1:{self.api}/members"]
+        (folder / "targets").write_text("\n".join(targets))
+
+    def nginx(self) -> list[str]:
+        addresses = self.instances or [f"127.0.0.1:{self.upstream}"]
+        listeners = "".join(f"listen {address};" for address in addresses)
+        file = self.folder / "nginx.conf"
+        file.write_text(
+            f"master_process off; daemon off; pid {self.folder}/pid; error_log stderr;"
+            "events { worker_connections 4000; } http { access_log off;"
+            f"keepalive_requests 1000000; server {{ {listeners} root {self.folder}; }} }}"
+        )
+        return ["nginx", "-e", "stderr", "-c", str(file)]
+
+    def haproxy(self) -> list[str]:
+        tls = f"ssl crt {self.pem} alpn h2" if self.case.is_http2 else ""
+        lines = ["global", "nbthread 1", "maxconn 400", "listen site", "mode http"]
+        lines += ["option forwardfor", "http-reuse always", f"bind 127.0.0.1:{self.public} {tls}"]
+        lines += [f"timeout {side} 5m" for side in ("client", "server", "connect")]
+        lines += [f"server s{number} {at}" for number, at in enumerate(self.instances)]
+        file = self.folder / "haproxy.conf"
+        file.write_text("\n".join([*lines, ""]))
+        return ["haproxy", "-db", "-f", str(file)]
+
+    def pingd(self, program: str) -> list[str]:
+        # Valgrind cannot read all debug information that Swift's linker writes.
+        copy = self.folder / "pingd"
+        quietly("strip", "--strip-debug", "-o", copy, program)
+        command = [str(copy), "--name", "a", "--bind", f"127.0.0.1:{self.gossip}"]
+        command += ["--http", f"127.0.0.1:{self.api}", "--http-threads", "1"]
+        command += ["--service-register", "127.0.0.0/8", "--service-check-interval", "10m"]
+        command += ["--publish", f"{HOST}=shop", "--public-listen"]
+        if not self.case.is_http2:
+            return [*command, f"127.0.0.1:{self.public}"]
+        return [*command, f"https://127.0.0.1:{self.public}", "--public-cert", str(self.pem)]
+
+    def ask(self, method: str, path: str, body: str | None = None) -> tuple[int, str]:
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.api, 120)) as api:
+            api.request(method, path, body)
+            response = api.getresponse()
+            return response.status, response.read().decode()
+
+    def register(self) -> None:
+        wait_until(lambda: self.ask("GET", "/readyz")[0] == 200, "pingd is not ready")
+        for number, address in enumerate(self.instances):
+            body = json.dumps({"address": f"http://{address}"})
+            status, text = self.ask("PUT", f"/services/shop/instances/i{number}", body)
+            if status >= 300:
+                raise RuntimeError(text)
+
+    def load(self, requests: int) -> bool:
+        """Returns whether all requests have succeeded."""
+        command = ["h2load", f"--requests={requests}", "--clients=16"]
+        command += ["--input-file", str(self.folder / "targets")]
+        command += ["--max-concurrent-streams=4"] if self.case.is_http2 else ["--h1"]
+        if self.instances:
+            command += [f"--connect-to=127.0.0.1:{self.public}"]
+            command += [f"--header={name}: {value}" for name, value in BROWSER.items()]
+        return f"status codes: {requests} 2xx" in quietly(*command)
+
+
+def count(case: Case, program: str | None) -> int:
+    """Counts haproxy without a program. Two loads differ by their requests, not by handshakes."""
+    with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as programs:
+        stage = Stage(case, Path(name))
+        programs.enter_context(running(stage.nginx(), stage.folder / "nginx.log"))
+        command = ["valgrind", "--quiet", "--tool=callgrind", "--fair-sched=yes"]
+        command += ["--instr-atstart=no", f"--callgrind-out-file={name}/count"]
+        command += stage.pingd(program) if program else stage.haproxy()
+        pid = str(programs.enter_context(running(command, stage.folder / "log")).pid)
+        if program:
+            stage.register()
+        wait_until(lambda: stage.load(16), "no request succeeds")
+        quietly("callgrind_control", "--instr=on", pid)
+        totals: list[int] = []
+        # The first load opens the connections to the instances.
+        for part, requests in enumerate([REQUESTS, 320, 320 + REQUESTS], start=1):
+            if not stage.load(requests):
+                raise RuntimeError("a request has failed")
+            quietly("callgrind_control", "--dump", pid)
+            dump = (stage.folder / f"count.{part}").read_text()
+            totals.append(int(re.findall(r"^totals: (\d+)", dump, re.MULTILINE)[0]))
+        return (totals[2] - totals[1]) // REQUESTS
+
+
+def check(program: str) -> bool:
+    """The budgets hold for the instructions of one kind of processor."""
+    budgets: dict[str, int] = json.loads(BUDGETS.read_text()).get(os.uname().machine, {})
+    if not budgets:
+        print(f"{BUDGETS.name} has no budgets for {os.uname().machine}; nothing is checked")
+    holds = True
+    for name, budget in budgets.items():
+        found = count(CASES[name], program)
+        print(f"{CASES[name].title}: {found:,} instructions; the budget is {budget:,}")
+        if not LOWEST_SHARE * budget <= found <= budget:
+            print("  too many" if found > budget else f"  lower the budget in {BUDGETS.name}")
+            holds = False
+    return holds
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--check", action="store_true", help="compare with the budgets")
+    parser.add_argument("program", help="an optimised pingd")
+    arguments = parser.parse_args()
+    if arguments.check:
+        return 0 if check(arguments.program) else 1
+    print(f"{'instructions of one request':40}{'pingd':>10}{'haproxy':>10}{'ratio':>8}")
+    for case in CASES.values():
+        own = count(case, arguments.program)
+        peer = count(case, None) if case.instances else None
+        print(f"{case.title:40}{own:10,}" + (f"{peer:10,}{own / peer:8.2f}" if peer else ""))
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
