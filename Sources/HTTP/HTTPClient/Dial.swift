@@ -6,13 +6,6 @@ import TLS
 
 /// A connection to the upstream while it is being made, with its TLS handshake.
 final class Dial: ReadinessHandler, DeadlineHandler {
-    enum Outcome: ~Copyable {
-        case connected(StreamSocket, TLSStream?)
-        /// The upstream's system has not answered within the patience.
-        case unanswered
-        case failed(UpstreamError)
-    }
-
     let waiter: WaitingRequest
     let address: SocketAddress
     private let pool: UpstreamPool
@@ -59,7 +52,7 @@ final class Dial: ReadinessHandler, DeadlineHandler {
             return fail(.unreachable(words ?? "the connection was not made"))
         }
         guard isSecured(), let socket = takeSocket() else { return }
-        pool.end(self, with: .connected(socket, tls))
+        pool.end(self, on: socket, tls)
     }
 
     /// Carries the TLS handshake on, if there is one; returns whether it is complete.
@@ -89,12 +82,12 @@ final class Dial: ReadinessHandler, DeadlineHandler {
         // After a long turn, the answer may be there before its event.
         guard socket?.isConnected != true else { return ready(.write) }
         close()
-        pool.end(self, with: .unanswered)
+        pool.end(self, after: nil)
     }
 
     private func fail(_ error: UpstreamError) {
         close()
-        pool.end(self, with: .failed(error))
+        pool.end(self, after: error)
     }
 
     func close() { _ = takeSocket() }

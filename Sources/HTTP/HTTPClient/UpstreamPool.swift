@@ -225,15 +225,17 @@ final class UpstreamPool {
         if dial.isPaced { endPacedDial() }
     }
 
-    func end(_ dial: Dial, with outcome: consuming Dial.Outcome) {
+    func end(_ dial: Dial, on socket: consuming StreamSocket, _ tls: TLSStream?) {
+        forget(dial)
+        begin(dial.waiter, on: socket, tls)
+    }
+
+    /// `error` is `nil` if the upstream's system has not answered within the dial's patience.
+    func end(_ dial: Dial, after error: UpstreamError?) {
         let waiter: WaitingRequest = dial.waiter
         forget(dial)
-        var failure: UpstreamError?
-        switch consume outcome {
-        case .connected(let socket, let tls): return begin(waiter, on: socket, tls)
-        case .unanswered: failure = timeLeft(for: waiter) > .zero ? nil : .connectTimeout
-        case .failed(let error): failure = error
-        }
+        let failure: UpstreamError? =
+            error ?? (timeLeft(for: waiter) > .zero ? nil : .connectTimeout)
         shared.release()
         if failure == nil, let connection = takeIdle() { return waiter.move(to: connection) }
         let last: UpstreamError? = failure.map { giveUp(dial.address, for: waiter, $0) }
