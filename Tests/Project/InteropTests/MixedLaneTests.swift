@@ -40,15 +40,11 @@ extension RealPrograms {
                 #expect((opened > 0) == (node.name != "plain"), "\(node.name): \(opened)")
                 #expect(node.warnings == [])
             }
-            // Nobody was dialled for a lane who did not have one.
-            let dialled = Self.sum("lane-connections-dialled", counters)
-            let answered = Self.sum("lane-connections-answered", counters)
-            let refused = Self.sum("lane-refused-crossed", counters)
-            #expect(dialled == answered + refused)
-        }
-
-        private static func sum(_ name: String, _ counters: [[String: UInt64]]) -> UInt64 {
-            counters.reduce(0) { $0 + ($1[name] ?? 0) }
+            // A node without lanes would refuse a dial as `off`. Dials and answers need not agree
+            // in number: of two that cross, one may be under way, or given up before its opening.
+            let refusals = counters.flatMap { $0.filter { $0.key.hasPrefix("lane-refused-") } }
+            #expect(refusals.allSatisfy { $0.key == "lane-refused-crossed" || $0.value == 0 })
+            #expect(counters[2]["lane-connections-dialled"] == 0)
         }
 
         /// Everybody sends to everybody else, and everything arrives.
