@@ -2,8 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Counts the instructions of one request with callgrind, for pingd and for haproxy.
 
-The count is that of the whole process, between two moments under load. With --check, only pingd is
-counted, and must keep the budgets of budgets.json. Called by: scripts/bench instructions, .ci/run
+The count is that of the whole process, between two moments under load. With --check, pingd must
+keep the budgets of budgets.json. That count must not depend on the machine's speed. So it has one
+client, since requests that arrive together share a turn of the loop. And it has only the thread
+that serves, since the others work by the clock. Called by: scripts/bench instructions, .ci/run
 """
 
 import argparse
@@ -24,7 +26,7 @@ from pathlib import Path
 
 BUDGETS: Path = Path(__file__).with_name("budgets.json")
 # A count far below its budget fails too, so that a gain is recorded, and then kept.
-LOWEST_SHARE: float = 0.8
+LOWEST_SHARE: float = 0.85
 REQUESTS: int = 3200
 HOST: str = "shop.example"
 BROWSER: dict[str, str] = {
@@ -101,8 +103,8 @@ def wait_until(holds: Callable[[], bool], what: str) -> None:
 class Stage:
     """The files and ports of one case, and the commands of its programs."""
 
-    def __init__(self, case: Case, folder: Path) -> None:
-        self.case, self.folder = case, folder
+    def __init__(self, case: Case, folder: Path, is_alone: bool) -> None:
+        self.case, self.folder, self.is_alone = case, folder, is_alone
         self.gossip, self.api, self.public, self.upstream = free_ports(4)
         self.instances: list[str] = [
             f"127.0.{1 + number // 250}.{1 + number % 250}:{self.upstream}"
@@ -171,37 +173,44 @@ class Stage:
 
     def load(self, requests: int) -> bool:
         """Returns whether all requests have succeeded."""
-        command = ["h2load", f"--requests={requests}", "--clients=16"]
+        clients, streams = (1, 1) if self.is_alone else (16, 4)
+        command = ["h2load", f"--requests={requests}", f"--clients={clients}"]
         command += ["--input-file", str(self.folder / "targets")]
-        command += ["--max-concurrent-streams=4"] if self.case.is_http2 else ["--h1"]
+        command += [f"--max-concurrent-streams={streams}"] if self.case.is_http2 else ["--h1"]
         if self.instances:
             command += [f"--connect-to=127.0.0.1:{self.public}"]
             command += [f"--header={name}: {value}" for name, value in BROWSER.items()]
         return f"status codes: {requests} 2xx" in quietly(*command)
 
 
-def count(case: Case, program: str | None) -> int:
+def count(case: Case, program: str | None, is_alone: bool = False) -> int:
     """Counts haproxy without a program. Two loads differ by their requests, not by handshakes."""
     with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as programs:
-        stage = Stage(case, Path(name))
+        stage = Stage(case, Path(name), is_alone)
         programs.enter_context(running(stage.nginx(), stage.folder / "nginx.log"))
         command = ["valgrind", "--quiet", "--tool=callgrind", "--fair-sched=yes"]
-        command += ["--instr-atstart=no", f"--callgrind-out-file={name}/count"]
+        command += ["--instr-atstart=no", "--separate-threads=yes"]
+        command += [f"--callgrind-out-file={name}/count"]
         command += stage.pingd(program) if program else stage.haproxy()
         pid = str(programs.enter_context(running(command, stage.folder / "log")).pid)
         if program:
             stage.register()
         wait_until(lambda: stage.load(16), "no request succeeds")
         quietly("callgrind_control", "--instr=on", pid)
-        totals: list[int] = []
+        totals: list[dict[str, int]] = []
         # The first load opens the connections to the instances.
         for part, requests in enumerate([REQUESTS, 320, 320 + REQUESTS], start=1):
             if not stage.load(requests):
                 raise RuntimeError("a request has failed")
             quietly("callgrind_control", "--dump", pid)
-            dump = (stage.folder / f"count.{part}").read_text()
-            totals.append(int(re.findall(r"^totals: (\d+)", dump, re.MULTILINE)[0]))
-        return (totals[2] - totals[1]) // REQUESTS
+            files = f"count.{part}-*"
+            totals.append({dump.name[-2:]: total(dump) for dump in stage.folder.glob(files)})
+        threads = [last - totals[1].get(thread, 0) for thread, last in totals[2].items()]
+        return (max(threads) if is_alone else sum(threads)) // REQUESTS
+
+
+def total(dump: Path) -> int:
+    return int(re.findall(r"^totals: (\d+)", dump.read_text(), re.MULTILINE)[0])
 
 
 def check(program: str) -> bool:
@@ -211,7 +220,7 @@ def check(program: str) -> bool:
         print(f"{BUDGETS.name} has no budgets for {os.uname().machine}; nothing is checked")
     holds = True
     for name, budget in budgets.items():
-        found = count(CASES[name], program)
+        found = count(CASES[name], program, is_alone=True)
         print(f"{CASES[name].title}: {found:,} instructions; the budget is {budget:,}")
         if not LOWEST_SHARE * budget <= found <= budget:
             print("  too many" if found > budget else f"  lower the budget in {BUDGETS.name}")
