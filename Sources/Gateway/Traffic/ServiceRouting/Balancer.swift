@@ -19,7 +19,7 @@ package struct Balancer: Sendable {
     package init(seed: UInt64) { random = SplitMix64(seed: seed) }
 
     /// Whether no instance is remembered.
-    package var isEmpty: Bool { records.all.isEmpty }
+    package var isEmpty: Bool { records.isEmpty }
 
     /// Returns the candidates with their slots, so that a request among them needs no search.
     package mutating func place(_ candidates: Candidates) -> Candidates {
@@ -179,6 +179,8 @@ private struct RecordTable: Sendable {
         slots.compactMap { key, slot in entries[slot].record.map { (key, $0) } }
     }
 
+    var isEmpty: Bool { !entries.contains { $0.record != nil } }
+
     subscript(key: InstanceKey) -> InstanceRecord? { slot(of: key).flatMap { entries[$0].record } }
 
     @inline(__always)
@@ -205,6 +207,10 @@ private struct RecordTable: Sendable {
     }
 
     mutating func keep(where isKept: (InstanceRecord) -> Bool) {
+        guard
+            entries.contains(where: { $0.record.map(isKept) == false })
+                || slots.count > placed.count
+        else { return }
         for (key, slot) in slots where entries[slot].record.map(isKept) != true {
             entries[slot].record = nil
             guard !placed.contains(key) else { continue }

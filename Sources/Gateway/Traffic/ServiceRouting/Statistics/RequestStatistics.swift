@@ -16,8 +16,8 @@ package struct ResponseTimes: Equatable, Sendable {
     package init() {}
 
     /// The last bucket also takes longer times.
-    static func bucket(of time: Duration) -> Int {
-        let microseconds: Int64 = time.nanoseconds / 1_000
+    static func bucket(ofNanoseconds time: Int64) -> Int {
+        let microseconds: Int64 = time / 1_000
         let bounds: [Int64] = bounds
         var bucket: Int = 0
         // First the power of ten, and then the step within it.
@@ -27,11 +27,20 @@ package struct ResponseTimes: Equatable, Sendable {
     }
 
     package mutating func add(_ count: Int, to bucket: Int) {
-        guard count > 0, bucket >= 0, bucket < counts.count || bucket < Self.bounds.count else {
-            return
+        guard count > 0, bucket >= 0 else { return }
+        if bucket < counts.count {
+            counts[bucket] += count
+        } else {
+            extend(to: bucket, with: count)
         }
-        while counts.count <= bucket { counts.append(0) }
-        counts[bucket] += count
+    }
+
+    @inline(never)
+    private mutating func extend(to bucket: Int, with count: Int) {
+        guard bucket < Self.bounds.count else { return }
+        counts.reserveCapacity(min(bucket + 8, Self.bounds.count))
+        while counts.count < bucket { counts.append(0) }
+        counts.append(count)
     }
 
     /// The milliseconds within which this share of the responses began; `nil` without any.

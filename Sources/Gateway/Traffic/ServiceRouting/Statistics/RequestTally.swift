@@ -46,8 +46,9 @@ package struct RequestResult: Sendable {
     package init(status: Int, failure: RequestFailure? = nil, wait: Duration? = nil) {
         self.status = status
         self.failure = failure
-        bucket = wait.map(ResponseTimes.bucket)
-        seconds = Double(wait?.nanoseconds ?? 0) / 1e9
+        let nanoseconds: Int64? = wait?.nanoseconds
+        bucket = nanoseconds.map(ResponseTimes.bucket)
+        seconds = Double(nanoseconds ?? 0) / 1e9
     }
 }
 
@@ -59,7 +60,7 @@ package struct RequestTally: Sendable {
 
     package private(set) var total = RequestStatistics()
     /// In the order of `statusClasses`.
-    package private(set) var byStatus: SIMD8<Int> = .zero
+    package private(set) var byStatus = InlineArray<6, Int>(repeating: 0)
     /// The sum of the response times.
     package private(set) var seconds: Double = 0
     package private(set) var lastUse: Instant = .origin
