@@ -70,7 +70,7 @@ package struct HeadLimits: Equatable, Sendable {
 
     package init(_ limits: borrowing HTTPLimits) {
         firstLineBytes = limits.requestLineBytes
-        (fields, fieldBytes) = (limits.fields, limits.fieldBytes)
+        (fields, fieldBytes) = (limits.fields, max(0, limits.fieldBytes))
         (allowsLooseTargets, isOfResponse) = (limits.allowsLooseTargets, limits.isLenient)
     }
 }
@@ -78,6 +78,7 @@ package struct HeadLimits: Equatable, Sendable {
 /// The limits of all connections, stored once.
 package final class SharedLimits: Sendable {
     package let values: HTTPLimits
+    let ofHeads: HeadLimits
     /// The limits for a body in pieces, which may have any length.
     let inPieces: HTTPLimits
     /// The field `Keep-Alive` after a line end; empty without one.
@@ -93,6 +94,7 @@ package final class SharedLimits: Sendable {
 
     package init(_ values: HTTPLimits) {
         self.values = values
+        ofHeads = HeadLimits(values)
         var inPieces = values
         inPieces.bodyBytes = .max
         inPieces.chunkOverheadBytes = .max

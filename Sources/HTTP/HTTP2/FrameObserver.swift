@@ -4,18 +4,25 @@ import CNGHTTP2
 import Determinism
 import HTTP1
 
-/// Takes the callbacks of libnghttp2 for one connection, and makes events of them.
+/// Takes the callbacks of libnghttp2 for one connection, and tells the listener.
 final class FrameObserver {
     typealias StreamID = HTTP2Connection.StreamID
 
-    final class Stream {
+    struct Stream {
         var content = OutgoingContent()
         var isCancelled: Bool = false
-        /// `nil` once the driver has heard of the request.
-        var unannounced: RequestSummary? = RequestSummary()
+        fileprivate var request: Request = .arriving
     }
 
-    private let limits: HeadLimits
+    fileprivate enum Request {
+        /// Can go to the others.
+        case arriving
+        /// The listener will not hear of it; this is what its block has said.
+        indirect case dropped(RequestSummary)
+        case announced
+    }
+
+    private let spares: SpareContent
     private var now: Instant = .origin
     /// The header block that is arriving; a connection has one at a time.
     private var block: FieldBlock
@@ -26,17 +33,18 @@ final class FrameObserver {
     private var hasReported: Bool = false
     private var hasRefusedStreams: Bool = false
     private(set) var blockStart: Instant?
-    private(set) var streams = StreamTable<Stream>()
+    var streams = StreamTable<Stream>()
     private(set) var isPaused: Bool = false
     private(set) var isPingAnswered: Bool = false
     /// Whether a ping is to follow the next GOAWAY; libnghttp2 would send it first.
     var pingsAfterGoaway: Bool = false
-    var unsentCount: Int = 0
-    var events: [HTTP2Connection.Event] = []
+    private(set) var unsentCount: Int = 0
+    /// Set while libnghttp2 reads or writes.
+    var listener: (any HTTP2Listener)?
 
-    init(limits: HTTPLimits) {
-        self.limits = HeadLimits(limits)
-        block = FieldBlock(within: self.limits)
+    init(limits: HTTPLimits, spares: SpareContent) {
+        self.spares = spares
+        block = FieldBlock(within: HeadLimits(limits))
     }
 
     func beginReading(at now: Instant) {
@@ -48,7 +56,7 @@ final class FrameObserver {
 
     /// Reports the first fault of a connection.
     func report(_ fault: HTTP2Fault) {
-        if !exchange(&hasReported, with: true) { events.append(.fault(fault)) }
+        if !exchange(&hasReported, with: true) { listener?.note(fault) }
     }
 
     // MARK: Callbacks
@@ -71,10 +79,11 @@ final class FrameObserver {
             valueCount,
             _,
             user in
-            observer(user)?.add(
-                .init(start: name, count: nameCount),
-                .init(start: value, count: valueCount)
-            ) ?? 0
+            guard let user else { return 0 }
+            // The connection keeps the observer, so no field needs to count a reference.
+            return Unmanaged<FrameObserver>.fromOpaque(user)._withUnsafeGuaranteedRef {
+                $0.add(.init(start: name, count: nameCount), .init(start: value, count: valueCount))
+            }
         }
         nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks) {
             session,
@@ -84,7 +93,8 @@ final class FrameObserver {
             count,
             user in
             nghttp2_session_consume_connection(session, count)
-            observer(user)?.add(UnsafeBufferPointer(start: start, count: count), to: id)
+            let content = UnsafeBufferPointer(start: start, count: count)
+            observer(user)?.listener?.receive(content.span, on: id)
             return 0
         }
         nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks) { session, frame, user in
@@ -137,10 +147,10 @@ final class FrameObserver {
     /// Ends the present block, whose request may have been refused in its midst.
     private func dropBlock() {
         guard blockStart.take() != nil else { return }
-        if let stream = streams[blockStream], stream.unannounced != nil {
-            stream.unannounced = block.summary
+        streams.change(blockStream) {
+            if case .arriving = $0.request { $0.request = .dropped(block.summary) }
         }
-        block = FieldBlock(within: limits)
+        block.reset()
     }
 
     private func add(_ name: FieldBlock.Bytes, _ value: FieldBlock.Bytes) -> Int32 {
@@ -153,15 +163,6 @@ final class FrameObserver {
         return isPaused ? NGHTTP2_ERR_PAUSE.rawValue : 0
     }
 
-    private func add(_ content: UnsafeBufferPointer<UInt8>, to id: StreamID) {
-        guard case .content(id, var earlier)? = events.last else {
-            return events.append(.content(id, Array(content)))
-        }
-        events.removeLast()
-        earlier += content
-        events.append(.content(id, earlier))
-    }
-
     private func received(_ frame: nghttp2_frame, in session: OpaquePointer?) {
         let id: StreamID = frame.hd.stream_id
         switch frame.kind {
@@ -169,14 +170,15 @@ final class FrameObserver {
             endBlock(frame, in: session)
             dropBlock()
         case NGHTTP2_DATA where frame.has(NGHTTP2_FLAG_END_STREAM):
-            events.append(.end(id, trailers: HeaderFields()))
+            listener?.receive(trailers: HeaderFields(), on: id)
         case NGHTTP2_RST_STREAM:
-            streams[id]?.isCancelled = true
+            streams.change(id) { $0.isCancelled = true }
             countReset(in: session)
         case NGHTTP2_PRIORITY:
             priorityFrames += 1
             guard priorityFrames > HTTP2Limits.priorityFrames else {
-                return ignorePriority(of: id, in: session)
+                takeTurns(id, in: session)
+                return ignoreDependencies(of: id, in: session)
             }
             report(.flood)
             nghttp2_session_terminate_session(session, NGHTTP2_ENHANCE_YOUR_CALM.rawValue)
@@ -192,25 +194,29 @@ final class FrameObserver {
             guard let trailers = block.trailers else {
                 return refuse(id, in: session)
             }
-            return events.append(.end(id, trailers: trailers))
+            return listener?.receive(trailers: trailers, on: id) ?? ()
         }
-        ignorePriority(of: id, in: session)
+        takeTurns(id, in: session)
+        if frame.has(NGHTTP2_FLAG_PRIORITY) { ignoreDependencies(of: id, in: session) }
         do throws(FieldBlock.Failure) {
             let head: RequestHead = try block.head(hasBody: hasBody)
-            events.append(.request(id, head, hasBody: hasBody))
+            listener?.receive(head, hasBody: hasBody, on: id)
         } catch {
             guard case .refused(let fault) = error else { return refuse(id, in: session) }
-            events.append(.faulty(id, block.summary, fault))
+            listener?.receive(fault, in: block.summary, on: id)
         }
-        streams[id]?.unannounced = nil
+        streams.change(id) { $0.request = .announced }
     }
 
     /// Has all streams take turns; by the client's priorities, a download could stop the others.
     ///
     /// libnghttp2 has the priorities of RFC 7540 up to 1.64, and then those of RFC 9218.
-    private func ignorePriority(of id: StreamID, in session: OpaquePointer?) {
+    private func takeTurns(_ id: StreamID, in session: OpaquePointer?) {
         var incremental = nghttp2_extpri(urgency: 3, inc: 1)
         nghttp2_session_change_extpri_stream_priority(session, id, &incremental, 1)
+    }
+
+    private func ignoreDependencies(of id: StreamID, in session: OpaquePointer?) {
         guard let stream = nghttp2_session_find_stream(session, id) else { return }
         var independent = nghttp2_priority_spec(stream_id: 0, weight: 16, exclusive: 0)
         nghttp2_session_change_stream_priority(session, id, &independent)
@@ -242,10 +248,19 @@ final class FrameObserver {
         if id == blockStream { dropBlock() }
         guard let stream = streams.remove(id) else { return }
         unsentCount -= stream.content.count
-        events.append(.closed(id, isCancelled: stream.isCancelled))
+        listener?.noteClose(of: id, isCancelled: stream.isCancelled)
     }
 
     // MARK: Sending
+
+    /// Returns whether libnghttp2 must be told of the content.
+    func append(_ content: borrowing Span<UInt8>, to id: StreamID) -> Bool {
+        streams.change(id) { stream in
+            stream.content.append(content, spares)
+            unsentCount += content.count
+            return exchange(&stream.content.isDeferred, with: false)
+        } == true
+    }
 
     private func sent(_ frame: nghttp2_frame, in session: OpaquePointer?) {
         let id: StreamID = frame.hd.stream_id
@@ -254,7 +269,7 @@ final class FrameObserver {
             guard frame.has(NGHTTP2_FLAG_END_STREAM),
                 nghttp2_session_get_stream_remote_close(session, id) == 0
             else { return }
-            events.append(.answeredEarly(id))
+            listener?.noteEarlyAnswer(on: id)
         case NGHTTP2_RST_STREAM:
             reportRefusal(of: id, frame.rst_stream.error_code)
             let isProvoked: Bool =
@@ -273,11 +288,11 @@ final class FrameObserver {
 
     private func reportRefusal(of id: StreamID, _ code: UInt32) {
         if id == blockStream { dropBlock() }
-        if let summary = streams[id]?.unannounced {
-            events.append(.refused(summary, .malformed))
-        } else if streams[id] == nil, code == StreamReset.refused.rawValue {
+        if case .dropped(let summary) = streams[id]?.request {
+            listener?.noteRefusal(of: summary, .malformed)
+        } else if !streams.contains(id), code == StreamReset.refused.rawValue {
             // libnghttp2 does not pass on the fields of a stream beyond the announced number.
-            events.append(.refused(RequestSummary(), .refused))
+            listener?.noteRefusal(of: RequestSummary(), .refused)
         }
     }
 
@@ -287,14 +302,16 @@ final class FrameObserver {
         _ flags: inout UInt32,
         in session: OpaquePointer?
     ) -> Int {
-        guard let stream = streams[id] else {
+        let moved: (Int, OutgoingContent.Ending?)? = streams.change(id) { stream in
+            let count: Int = stream.content.move(into: frame, spares)
+            return (count, stream.content.count == 0 ? stream.content.ending : nil)
+        }
+        guard let (count, ending) = moved else {
             return Int(NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE.rawValue)
         }
-        let count: Int = stream.content.move(into: frame)
         unsentCount -= count
-        if count > 0 { events.append(.sent(id, count)) }
-        guard stream.content.count == 0 else { return count }
-        switch stream.content.ending {
+        if count > 0 { listener?.noteSent(count, on: id) }
+        switch ending {
         case .whole(let trailers):
             flags |= NGHTTP2_DATA_FLAG_EOF.rawValue
             guard !trailers.isEmpty else { break }
@@ -302,7 +319,7 @@ final class FrameObserver {
             Pairs.of(trailers) { nghttp2_submit_trailer(session, id, $0.baseAddress, $0.count) }
         case .broken where count == 0: return Int(NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE.rawValue)
         case nil where count == 0:
-            stream.content.isDeferred = true
+            streams.change(id) { $0.content.isDeferred = true }
             return Int(NGHTTP2_ERR_DEFERRED.rawValue)
         case .broken, nil: break
         }

@@ -7,28 +7,9 @@ package import HTTP1
 /// The server's side of one HTTP/2 connection (RFC 9113), without its socket.
 ///
 /// libnghttp2 reads and writes the frames, and calls `FrameObserver`. The driver hands in bytes and
-/// responses, and takes bytes and events; no event comes from within a call.
+/// responses, and takes bytes; within `receive` and `send`, its listener hears what they mean.
 package final class HTTP2Connection {
     package typealias StreamID = Int32
-
-    package enum Event {
-        /// `hasBody` says that `end` follows, though perhaps without content.
-        case request(StreamID, RequestHead, hasBody: Bool)
-        /// The request needs the response that it would get over HTTP/1.1.
-        case faulty(StreamID, RequestSummary, HTTPFault)
-        /// A stream has been reset in place of `request`.
-        case refused(RequestSummary, StreamReset)
-        /// A piece of a request's body; its window stays used until `consume`.
-        case content(StreamID, [UInt8])
-        case end(StreamID, trailers: HeaderFields)
-        /// This much of a response's content has gone into frames.
-        case sent(StreamID, Int)
-        /// The response is complete, and the client is still sending its body.
-        case answeredEarly(StreamID)
-        /// The last event of a stream; `isCancelled` if the client has reset it.
-        case closed(StreamID, isCancelled: Bool)
-        case fault(HTTP2Fault)
-    }
 
     private enum Goaway {
         /// Can go to announced, sent.
@@ -48,8 +29,8 @@ package final class HTTP2Connection {
     private var hasFailed: Bool = false
 
     /// `nil` without memory.
-    package init?(limits: HTTPLimits) {
-        observer = FrameObserver(limits: limits)
+    package init?(limits: HTTPLimits, spares: SpareContent) {
+        observer = FrameObserver(limits: limits, spares: spares)
         var options: OpaquePointer?
         guard nghttp2_option_new(&options) == 0 else { return nil }
         defer { nghttp2_option_del(options) }
@@ -74,7 +55,7 @@ package final class HTTP2Connection {
 
     deinit { nghttp2_session_del(session) }
 
-    // MARK: Bytes and events
+    // MARK: Bytes
 
     /// Whether `receive` has left work for another call, which needs no new bytes.
     package var isPaused: Bool { unread != nil }
@@ -89,8 +70,14 @@ package final class HTTP2Connection {
     }
 
     /// Reads frames; the work of one call is limited, so that other connections get their turn.
-    package func receive(_ bytes: UnsafeRawBufferPointer, at now: Instant) {
+    package func receive(
+        _ bytes: UnsafeRawBufferPointer,
+        at now: Instant,
+        for listener: any HTTP2Listener
+    ) {
         guard !hasFailed else { return }
+        observer.listener = listener
+        defer { observer.listener = nil }
         guard let rest = unread.take() else { return read(bytes, at: now) }
         (rest + bytes).withUnsafeBytes { read($0, at: now) }
     }
@@ -113,7 +100,10 @@ package final class HTTP2Connection {
     }
 
     /// Appends frames until `output` has `limit` bytes, or none is ready.
-    package func send(into output: inout [UInt8], upTo limit: Int) {
+    package func send(into output: inout [UInt8], upTo limit: Int, for listener: any HTTP2Listener)
+    {
+        observer.listener = listener
+        defer { observer.listener = nil }
         while output.count < limit {
             var start: UnsafePointer<UInt8>?
             let count: Int = nghttp2_session_mem_send(session, &start)
@@ -123,11 +113,7 @@ package final class HTTP2Connection {
         }
     }
 
-    /// Hands the events over in exchange for an empty array, whose storage the next ones use.
-    package func swapEvents(with events: inout [Event]) { swap(&observer.events, &events) }
-
-    /// Whether the stream has not been closed, although its events may still wait.
-    package func isOpen(_ id: StreamID) -> Bool { observer.streams[id] != nil }
+    package func isOpen(_ id: StreamID) -> Bool { observer.streams.contains(id) }
 
     // MARK: Requests
 
@@ -174,25 +160,22 @@ package final class HTTP2Connection {
         }
     }
 
-    package func write(_ content: [UInt8], on id: StreamID) {
-        change(id) { $0.append(content) }
+    package func write(_ content: borrowing Span<UInt8>, on id: StreamID) {
+        guard observer.append(content, to: id) else { return }
+        nghttp2_session_resume_data(session, id)
     }
 
-    package func end(_ id: StreamID, trailers: HeaderFields) {
-        change(id) { $0.ending = .whole(trailers: trailers) }
-    }
+    package func end(_ id: StreamID, trailers: HeaderFields) { end(id, .whole(trailers: trailers)) }
 
     /// Resets the stream after the content that was written.
-    package func breakOff(_ id: StreamID) { change(id) { $0.ending = .broken } }
+    package func breakOff(_ id: StreamID) { end(id, .broken) }
 
-    private func change(_ id: StreamID, _ body: (inout OutgoingContent) -> Void) {
-        guard let stream = observer.streams[id] else { return }
-        let before: Int = stream.content.count
-        body(&stream.content)
-        observer.unsentCount += stream.content.count - before
-        if exchange(&stream.content.isDeferred, with: false) {
-            nghttp2_session_resume_data(session, id)
+    private func end(_ id: StreamID, _ ending: OutgoingContent.Ending) {
+        let wasDeferred: Bool? = observer.streams.change(id) { stream in
+            stream.content.ending = ending
+            return exchange(&stream.content.isDeferred, with: false)
         }
+        if wasDeferred == true { nghttp2_session_resume_data(session, id) }
     }
 
     package func reset(_ id: StreamID, _ cause: StreamReset) {
@@ -231,4 +214,29 @@ package final class HTTP2Connection {
         hasFailed = true
         unread = nil
     }
+}
+
+/// Hears what the frames of an `HTTP2Connection` mean, while libnghttp2 reads or writes them.
+///
+/// A call must only take note: the request may be reset within the same bytes, and the listener
+/// must not call `receive` or `send` from there.
+package protocol HTTP2Listener: AnyObject {
+    typealias StreamID = HTTP2Connection.StreamID
+
+    /// `hasBody` says that trailers follow, though perhaps without content.
+    func receive(_ head: RequestHead, hasBody: Bool, on id: StreamID)
+    /// The request needs the response that it would get over HTTP/1.1.
+    func receive(_ fault: HTTPFault, in request: RequestSummary, on id: StreamID)
+    /// Takes a piece of a request's body, whose window stays used until `consume`.
+    func receive(_ content: borrowing Span<UInt8>, on id: StreamID)
+    func receive(trailers: HeaderFields, on id: StreamID)
+    /// This much of a response's content has gone into frames.
+    func noteSent(_ count: Int, on id: StreamID)
+    /// The response is complete, and the client is still sending its body.
+    func noteEarlyAnswer(on id: StreamID)
+    /// The last call for a stream; `isCancelled` if the client has reset it.
+    func noteClose(of id: StreamID, isCancelled: Bool)
+    /// A stream has been reset before the listener has heard of its request.
+    func noteRefusal(of request: RequestSummary, _ cause: StreamReset)
+    func note(_ fault: HTTP2Fault)
 }

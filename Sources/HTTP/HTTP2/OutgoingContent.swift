@@ -20,18 +20,20 @@ struct OutgoingContent {
     var isDeferred: Bool = false
 
     /// Joins small pieces, whose places would take more memory than their bytes.
-    mutating func append(_ content: [UInt8]) {
+    mutating func append(_ content: borrowing Span<UInt8>, _ spares: SpareContent) {
         guard !content.isEmpty else { return }
         count += content.count
-        guard !first.isEmpty else { return first = content }
-        guard let last = later.indices.last, later[last].count + content.count <= 4_096 else {
-            return later.append(content)
+        guard !first.isEmpty else {
+            first = spares.take()
+            return first.append(contentsOf: content)
         }
-        later[last] += content
+        guard let last = later.indices.last, later[last].count + content.count <= 4_096
+        else { return later.append(Array(content)) }
+        later[last].append(contentsOf: content)
     }
 
     /// Moves bytes into a frame, and returns their number.
-    mutating func move(into frame: UnsafeMutableRawBufferPointer) -> Int {
+    mutating func move(into frame: UnsafeMutableRawBufferPointer, _ spares: SpareContent) -> Int {
         var moved: Int = 0
         while moved < frame.count, !first.isEmpty {
             let part: Range<Int> = sent..<min(first.count, sent + frame.count - moved)
@@ -42,9 +44,28 @@ struct OutgoingContent {
             }
             moved += part.count
             sent = part.upperBound
-            if sent == first.count { (first, sent) = (later.isEmpty ? [] : later.removeFirst(), 0) }
+            guard sent == first.count else { break }
+            spares.keep(exchange(&first, with: later.isEmpty ? [] : later.removeFirst()))
+            sent = 0
         }
         count -= moved
         return moved
+    }
+}
+
+/// The memory of short responses that have gone, which the connections of one loop share.
+package final class SpareContent {
+    private static let limit: (count: Int, bytes: Int) = (64, 8 << 10)
+
+    private var spares: [[UInt8]] = []
+
+    package init() {}
+
+    fileprivate func take() -> [UInt8] { spares.isEmpty ? [] : spares.removeLast() }
+
+    fileprivate func keep(_ bytes: consuming [UInt8]) {
+        guard spares.count < Self.limit.count, bytes.capacity <= Self.limit.bytes else { return }
+        bytes.removeAll(keepingCapacity: true)
+        spares.append(bytes)
     }
 }

@@ -12,10 +12,10 @@ struct Pairs {
     private var count: Int = 0
 
     static func of(_ trailers: HeaderFields, _ submit: Submit) {
-        make(trailers.count) { pairs in
-            trailers.forEachField { field in
-                guard let field else { return pairs.submit(submit) }
-                pairs.add(field.name, field.value)
+        trailers.withFields { fields in
+            make(fields.count) { pairs in
+                for field in fields { pairs.add(field.name, field.value) }
+                pairs.submit(submit)
             }
         }
     }
@@ -40,10 +40,10 @@ struct Pairs {
                     digits.put(digitsOf: UInt64(clamping: length))
                 }
                 let length = HeaderFields.Bytes(rebasing: digits.written[status.count...])
-                make(response.fields.count + 4) { pairs in
-                    pairs.add(":status", status)
-                    response.forEachField { field in
-                        if let field { return pairs.add(field.name, field.value) }
+                response.withFields { fields in
+                    make(fields.count + 3) { pairs in
+                        pairs.add(":status", status)
+                        for field in fields { pairs.add(field.name, field.value) }
                         // Each ID would push fields that recur out of HPACK's table.
                         if !id.isEmpty { pairs.add("x-request-id", id, NGHTTP2_NV_FLAG_NO_INDEX) }
                         if !length.isEmpty { pairs.add("content-length", length) }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HTTP1
 import Reactor
 
 /// Reads what a server of any protocol answers to `UpstreamClient.tcpCheck`.
@@ -46,4 +47,15 @@ package enum TCPCheckEvent: Equatable, Sendable {
     /// The server has closed or reset the connection, or has said more than a check reads.
     case closed
     case failed(UpstreamError)
+}
+
+/// Reports what happens to the connection of a TCP check.
+struct TCPCheckListener: RemoteListener {
+    let isHidden: Bool
+    let report: @Sendable (TCPCheckEvent) -> Void
+
+    func upstreamTook(_ count: Int) { report(.connected) }
+    func upstreamSent(_ content: borrowing Span<UInt8>) { report(.received(Array(content))) }
+    func upstreamEnded(trailers: HeaderFields) { report(isHidden ? .connected : .closed) }
+    func upstreamFailed(_ error: UpstreamError) { report(.failed(error)) }
 }

@@ -10,11 +10,6 @@ package import TLS
 /// A node's proxy uses it for requests to the application beside the node. Each loop has its
 /// own connections, and uses them again.
 package final class UpstreamClient: Sendable {
-    /// Receives the events of one turn of the client's thread.
-    ///
-    /// Runs on that thread, and must not block.
-    package typealias Listener = @Sendable ([UpstreamEvent]) -> Void
-
     private static let lastRequest = Atomic<UInt64>(0)
 
     package let thread: UpstreamThread
@@ -33,7 +28,7 @@ package final class UpstreamClient: Sendable {
     ///
     /// The request must have a `Host`. The listener is not called from within this call.
     package func begin(
-        _ request: consuming ClientRequest,
+        _ request: ClientRequest,
         on loop: EventLoop,
         for listener: any UpstreamListener
     )
@@ -45,13 +40,13 @@ package final class UpstreamClient: Sendable {
 
     /// Sends a request from any thread, with the upstream's `Host` if it has none.
     ///
-    /// `listener` gets its events until `end` or `failed`.
+    /// `request` is made on the client's thread.
     @discardableResult
     package func request(
-        _ request: ClientRequest,
-        listener: @escaping Listener
+        _ request: @escaping @Sendable () -> ClientRequest,
+        for listener: any RemoteListener
     ) -> UpstreamRequest {
-        start(request, for: .proxy, listener: listener)
+        start(.proxy, listener, request)
     }
 
     /// Checks the upstream over a new connection, which is closed afterwards.
@@ -66,9 +61,12 @@ package final class UpstreamClient: Sendable {
         host: String?,
         _ completion: @escaping @Sendable (UpstreamCheck) -> Void
     ) -> UpstreamRequest {
-        var request = ClientRequest(.get, path ?? "/", fields: ["User-Agent": "pingd-check"])
-        if let host { request.fields.append(.host, host) }
-        return check(request, for: path == nil ? .connectionCheck : .check, completion)
+        let listener = CheckListener(onlyConnects: path == nil, report: completion)
+        return start(path == nil ? .connectionCheck : .check, listener) {
+            let request = ClientRequest(.get, path ?? "/", fields: ["User-Agent": "pingd-check"])
+            if let host { request.add(.host, host) }
+            return request
+        }
     }
 
     /// Connects to a server of any protocol; the request's `write` and `finish` go to the socket.
@@ -77,53 +75,28 @@ package final class UpstreamClient: Sendable {
     package func tcpCheck(isHidden: Bool, _ listener: @escaping @Sendable (TCPCheckEvent) -> Void)
         -> UpstreamRequest
     {
-        let request = ClientRequest(.get, "/", fields: [:])
-        return start(request, for: isHidden ? .hiddenTCPCheck : .tcpCheck) { events in
-            for event in events {
-                switch event {
-                case .taken: listener(.connected)
-                case .body(let bytes): listener(.received(bytes))
-                case .end: listener(isHidden ? .connected : .closed)
-                case .failed(let error): listener(.failed(error))
-                default: break
-                }
-            }
-        }
-    }
-
-    private func check(
-        _ request: ClientRequest,
-        for purpose: RequestPurpose,
-        _ listener: @escaping @Sendable (UpstreamCheck) -> Void
-    ) -> UpstreamRequest {
-        start(request, for: purpose) { events in
-            for event in events {
-                switch (event, purpose) {
-                case (.head(let head, _), .check): listener(.responded(head.status))
-                case (.end, .connectionCheck): listener(.connected)
-                case (.failed(let error), _): listener(.failed(error))
-                default: break
-                }
-            }
+        let listener = TCPCheckListener(isHidden: isHidden, report: listener)
+        return start(isHidden ? .hiddenTCPCheck : .tcpCheck, listener) {
+            ClientRequest(.get, "/", fields: [:])
         }
     }
 
     private func start(
-        _ request: ClientRequest,
-        for purpose: RequestPurpose,
-        listener: @escaping Listener
+        _ purpose: RequestPurpose,
+        _ listener: any RemoteListener,
+        _ make: @escaping @Sendable () -> ClientRequest
     ) -> UpstreamRequest {
         let id: UInt64 = Self.lastRequest.add(1, ordering: .relaxed).newValue
-        var request: ClientRequest = request
-        if !request.contains(.host) { request.added.append(.host, address.authority) }
-        let accepted = remote.post { [shared, request] loop in
-            guard let pool = shared.pool(on: loop) else { return listener([.failed(.stopped)]) }
+        let accepted = remote.post { [shared] loop in
+            guard let pool = shared.pool(on: loop) else { return listener.upstreamFailed(.stopped) }
+            let request: ClientRequest = make()
+            if !request.contains(.host) { request.add(.host, shared.settings.address.authority) }
             let pools: UpstreamPools = UpstreamPools.of(loop)
             let running = RemoteRequest(listener) { pools.remoteRequests[id] = nil }
             pools.remoteRequests[id] = running
             running.moved(to: pool.start(request, for: purpose, running))
         }
-        if !accepted { listener([.failed(.stopped)]) }
+        if !accepted { listener.upstreamFailed(.stopped) }
         return UpstreamRequest(id: id, remote: remote)
     }
 
@@ -161,6 +134,16 @@ package enum UpstreamCheck: Equatable, Sendable {
     case connected
     case responded(HTTPStatus)
     case failed(UpstreamError)
+}
+
+/// Reports the first word of an upstream to a check, and a failure.
+private struct CheckListener: RemoteListener {
+    let onlyConnects: Bool
+    let report: @Sendable (UpstreamCheck) -> Void
+
+    func upstreamSent(_ head: ResponseHead, body: BodyLength?) { report(.responded(head.status)) }
+    func upstreamEnded(trailers: HeaderFields) { if onlyConnects { report(.connected) } }
+    func upstreamFailed(_ error: UpstreamError) { report(.failed(error)) }
 }
 
 /// The settings of an `UpstreamClient`.

@@ -29,7 +29,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     private let purpose: RequestPurpose
     /// The pool, which keeps the connection until it is closed.
     private let upstream: UpstreamPool
-    private var machine: ClientConnection
+    private let machine: ClientConnection
     private var current = Current()
     private let tls: TLSStream?
     /// Whether the connection has received a complete response.
@@ -68,11 +68,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     // MARK: The request
 
     /// Sends `request`; the connection must be idle.
-    func begin(
-        _ request: consuming ClientRequest,
-        _ listener: any UpstreamListener,
-        isRetried: Bool
-    ) {
+    func begin(_ request: ClientRequest, _ listener: any UpstreamListener, isRetried: Bool) {
         current.listener = listener
         scheduleEndOfTurn()
         guard purpose == .proxy || purpose == .check else { return }
@@ -80,9 +76,9 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         current.mayRetry =
             upstream.shared.settings.retries && !isRetried && request.method.isIdempotent
             && request.hasNoContent
-        current.isLogin = login != .absent || request.logsInConnection
+        current.isLogin = !login.isAbsent || request.logsInConnection
         machine.send(request, at: now)
-        if current.mayRetry || current.isLogin { current.request = consume request }
+        if current.mayRetry || current.isLogin { current.request = request }
     }
 
     var held: Int { current.untaken }
@@ -152,7 +148,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     private func complete(_ trailers: HeaderFields) {
         let listener: (any UpstreamListener)? = current.listener
         hasServed = true
-        if machine.isIdle, purpose == .proxy, login != .over {
+        if machine.isIdle, purpose == .proxy, !login.isOver {
             current = Current()
             upstream.release(self)
         } else {
@@ -234,23 +230,22 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         return count == buffer.count
     }
 
-    /// Lends the listener a head and its content where they lie; only the rest is buffered.
     private func receive(_ buffer: UnsafeRawBufferPointer) {
         let bytes: UnsafeBufferPointer<UInt8> = buffer.assumingMemoryBound(to: UInt8.self)
-        var start: Int = 0
-        if let (event, count) = machine.readHead(startOf: bytes.span, at: now) {
-            start = count
-            handle(event)
+        machine.receive(bytes.span, at: now, head: { deliver($0, $1) }, content: { deliver($0) })
+    }
+
+    private func deliver(_ head: ResponseHead, _ body: BodyLength?) {
+        guard head.status.code >= 200 || head.status == .switchingProtocols else {
+            return listenerWithNews()?.upstreamSent(interim: head) ?? ()
         }
-        if !isClosed, case let count = min(machine.contentAhead, bytes.count - start), count > 0 {
-            machine.passed(count, at: now)
-            deliver(bytes.span.extracting(start..<start + count))
-            start += count
-        }
-        machine.receive(UnsafeRawBufferPointer(rebasing: buffer[start...]), at: now)
+        if current.isLogin, let request = current.request { login.note(head, to: request) }
+        current.hasHead = true
+        listenerWithNews()?.upstreamSent(head, body: body)
     }
 
     private func deliver(_ content: borrowing Span<UInt8>) {
+        guard !isClosed else { return }
         window?.received(content.count, on: socket)
         current.unconsumed += content.count
         listenerWithNews()?.upstreamSent(content)
@@ -288,23 +283,24 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
 
     // MARK: The turn
 
-    /// Ends the turn: writes to the socket, delivers events, and sets the watch and the timer.
+    /// Ends the turn: writes to the socket, reports the end, and sets the watch and the timer.
     private func endTurn() {
         guard !isClosed else { return }
         flush()
-        drain()
+        finishIfOver()
         if !isClosed, exchange(&current.owesFlush, with: false), let listener = current.listener {
             listener.flush()
         }
         guard !isClosed else { return }
-        let (demand, deadline) = machine.endTurn(isHeldBack: isHeldBack, at: now)
+        machine.holdBack(isHeldBack, at: now)
+        let demand: SocketDemand = machine.demand
         switch demand.ending {
         case .none: break
         case .sending: shutDown()
         case .both: return close()
         }
         watch(demand)
-        if let deadline, !isClosed { arm(deadline) }
+        if !isClosed, let deadline = machine.nextDeadline { arm(deadline) }
     }
 
     /// Ends the bytes of another protocol; those of the upstream may go on.
@@ -322,20 +318,12 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
                 || current.listener?.takesDirectContent == true)
     }
 
-    private func drain() {
-        while !isClosed, !isHeldBack, let event = machine.next(at: now) { handle(event) }
-    }
-
-    private func handle(_ event: ClientEvent) {
-        switch event {
-        case .interim(let head): listenerWithNews()?.upstreamSent(interim: head)
-        case .head(let head, let body):
-            if current.isLogin, let request = current.request { login.note(head, to: request) }
-            current.hasHead = true
-            listenerWithNews()?.upstreamSent(head, body: body)
-        case .body(let content): deliver(content.span)
-        case .end(let trailers): complete(trailers)
-        case .failed(let failure): fail(after: failure)
+    private func finishIfOver() {
+        guard !isClosed, !isHeldBack else { return }
+        do throws(ClientFailure) {
+            if let trailers = try machine.finish(at: now) { complete(trailers) }
+        } catch {
+            fail(after: error)
         }
     }
 

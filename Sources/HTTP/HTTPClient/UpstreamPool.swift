@@ -48,7 +48,7 @@ final class UpstreamPool {
 
     /// `request` must have a `Host`.
     func start(
-        _ request: consuming ClientRequest,
+        _ request: ClientRequest,
         for purpose: RequestPurpose,
         _ listener: any UpstreamListener
     ) -> any Transport {

@@ -24,7 +24,7 @@ package struct UpstreamRequest: Sendable {
     /// Makes room for `count` more bytes of the response's body.
     package func consume(_ count: Int) { perform { $0.transport?.consume(count) } }
 
-    /// Cancels the request and closes its connection; events that are on their way still arrive.
+    /// Cancels the request and closes its connection; until that happens, the listener is called.
     package func cancel() { perform { $0.cancel() } }
 
     private func perform(_ action: @escaping @Sendable (RemoteRequest) -> Void) {
@@ -32,25 +32,33 @@ package struct UpstreamRequest: Sendable {
     }
 }
 
-/// A call of `UpstreamListener` as a value for another thread; the last is `end` or `failed`.
-package enum UpstreamEvent: Equatable, Sendable {
-    case taken(Int)
-    case interim(HTTPStatus, HeaderFields)
-    case head(ResponseHead, body: BodyLength?)
-    /// Call `UpstreamRequest.consume(_:)` when it is processed.
-    case body([UInt8])
-    case end(trailers: HeaderFields)
-    case failed(UpstreamError)
+/// Takes the response to an `UpstreamRequest`, on the client's thread; it must not block.
+///
+/// The calls are those of `UpstreamListener`.
+package protocol RemoteListener: Sendable {
+    func upstreamTook(_ count: Int)
+    func upstreamSent(interim head: ResponseHead)
+    func upstreamSent(_ head: ResponseHead, body: BodyLength?)
+    /// Call `UpstreamRequest.consume(_:)` when the content is processed.
+    func upstreamSent(_ content: borrowing Span<UInt8>)
+    func upstreamEnded(trailers: HeaderFields)
+    func upstreamFailed(_ error: UpstreamError)
 }
 
-/// The listener of an `UpstreamRequest`, which passes the events of one turn to a closure.
+extension RemoteListener {
+    package func upstreamTook(_ count: Int) {}
+    package func upstreamSent(interim head: ResponseHead) {}
+    package func upstreamSent(_ head: ResponseHead, body: BodyLength?) {}
+    package func upstreamSent(_ content: borrowing Span<UInt8>) {}
+}
+
+/// Keeps the transport of an `UpstreamRequest`, on the client's thread.
 final class RemoteRequest: UpstreamListener {
-    private let listener: UpstreamClient.Listener
+    private let listener: any RemoteListener
     private let whenOver: () -> Void
-    private var events: [UpstreamEvent] = []
     fileprivate private(set) var transport: (any Transport)?
 
-    init(_ listener: @escaping UpstreamClient.Listener, whenOver: @escaping () -> Void) {
+    init(_ listener: any RemoteListener, whenOver: @escaping () -> Void) {
         self.listener = listener
         self.whenOver = whenOver
     }
@@ -59,18 +67,24 @@ final class RemoteRequest: UpstreamListener {
     var responseSocket: Int32? { nil }
 
     func moved(to transport: any Transport) { self.transport = transport }
-    func upstreamTook(_ count: Int) { events.append(.taken(count)) }
-    func upstreamSent(interim head: ResponseHead) {
-        events.append(.interim(head.status, head.fields))
-    }
+    func upstreamTook(_ count: Int) { listener.upstreamTook(count) }
+    func upstreamSent(interim head: ResponseHead) { listener.upstreamSent(interim: head) }
     func upstreamSent(_ head: ResponseHead, body: BodyLength?) {
-        events.append(.head(head, body: body))
+        listener.upstreamSent(head, body: body)
     }
-    func upstreamSent(_ content: borrowing Span<UInt8>) { events.append(.body(Array(content))) }
+    func upstreamSent(_ content: borrowing Span<UInt8>) { listener.upstreamSent(content) }
     func upstreamPassed(_ count: Int) {}
-    func upstreamEnded(trailers: HeaderFields) { end(with: .end(trailers: trailers)) }
-    func upstreamFailed(_ error: UpstreamError, isInHead: Bool) { end(with: .failed(error)) }
-    func flush() { if !events.isEmpty { listener(exchange(&events, with: [])) } }
+    func flush() {}
+
+    func upstreamEnded(trailers: HeaderFields) {
+        end()
+        listener.upstreamEnded(trailers: trailers)
+    }
+
+    func upstreamFailed(_ error: UpstreamError, isInHead: Bool) {
+        end()
+        listener.upstreamFailed(error)
+    }
 
     fileprivate func write(_ content: [UInt8]) {
         guard let transport else { return }
@@ -78,18 +92,16 @@ final class RemoteRequest: UpstreamListener {
             return transport.write(content)
         }
         transport.cancel()
-        end(with: .failed(.windowExceeded))
+        upstreamFailed(.windowExceeded, isInHead: false)
     }
 
     fileprivate func cancel() {
-        transport.take()?.cancel()
-        whenOver()
+        transport?.cancel()
+        end()
     }
 
-    private func end(with event: UpstreamEvent) {
+    private func end() {
         transport = nil
-        events.append(event)
         whenOver()
-        flush()
     }
 }

@@ -151,8 +151,10 @@ import Testing
             id: "1",
             from: address
         )
-        return try ProxyHead(name: "node1")
-            .request(request, at: ApplicationTarget(request), hidesToken: false).fields
+        let passed = ClientRequest()
+        try ProxyHead(name: "node1")
+            .pass(request, at: ApplicationTarget(request), hidesToken: false, into: passed)
+        return passed.fields
     }
 
     @Test func `a client at a public address cannot speak for a proxy`() throws {

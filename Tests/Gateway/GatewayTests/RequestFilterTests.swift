@@ -63,10 +63,11 @@ import Wire
         ]
         for (client, atSite, atAPI) in cases {
             let request: Request = try request(Self.all.map { $0 + ": own" }, from: client)
-            let site = try PublicFrontend(settings, isSecure: false).head(of: request)
+            let (site, api) = (ClientRequest(), ClientRequest())
+            try SiteView(settings, isSecure: false).pass(request, into: site)
             #expect(passed(site.fields) == atSite + Self.harmless, "\(client)")
-            let api = try ProxyHead(name: "n")
-                .request(request, at: ApplicationTarget(request), hidesToken: false)
+            try ProxyHead(name: "n")
+                .pass(request, at: ApplicationTarget(request), hidesToken: false, into: api)
             #expect(passed(api.fields) == atAPI + Self.harmless, "\(client)")
         }
     }
@@ -79,7 +80,8 @@ import Wire
     func `no upgrade leads to a protocol that carries requests`(offer: String, left: String?) throws
     {
         let request = try request(["Connection: Upgrade", "Upgrade: \(offer)"], from: "192.0.2.7")
-        let head = try PublicFrontend(PublicSettings(), isSecure: false).head(of: request)
+        let head = ClientRequest()
+        try SiteView(PublicSettings(), isSecure: false).pass(request, into: head)
         #expect(head.fields["Upgrade"] == left && head.isUpgrade == (left != nil))
         let unfiltered = ClientRequest(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
         let admitted = try backend().admitted(unfiltered, from: "old")
@@ -173,8 +175,6 @@ import Wire
 
 extension ProxyBackend {
     fileprivate func admitted(_ head: ClientRequest, from caller: String) throws -> ClientRequest {
-        var request = head
-        _ = try admit(&request, from: caller)
-        return request
+        try admit(head, from: caller).request
     }
 }

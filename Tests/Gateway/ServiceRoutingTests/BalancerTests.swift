@@ -247,7 +247,7 @@ import TextForms
         isQuick: Bool = false
     ) -> Int {
         let all = Candidates((1...9).map { .init(InstanceKey("\($0)")) })
-        var (history, quick) = (AttemptHistory(method, target: "/a"), QuickTargets())
+        var (history, quick) = (AttemptHistory(method, targetHash: 7), QuickTargets())
         quick.note(history.target, answeredAfter: isQuick ? .zero : .seconds(5))
         var (left, count) = (Optional(all), 0)
         while let key = left?.all.first?.key {

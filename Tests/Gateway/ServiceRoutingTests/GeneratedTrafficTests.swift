@@ -87,7 +87,7 @@ private struct GeneratedTraffic {
             Request(
                 number: tick,
                 method: method,
-                history: AttemptHistory(method, target: "/\(tick)"),
+                history: AttemptHistory(method, targetHash: UInt64(tick) + 1),
                 ticks: ticks
             ),
             among: known

@@ -156,9 +156,9 @@ import Testing
     @Test func `a server that takes nothing more may still answer`() {
         var exchange = ClientExchange(Self.post(.known(100)))
         exchange.connection.write(Array("abc".utf8), at: exchange.now)
-        exchange.connection.cannotWrite(at: exchange.now)
+        #expect(exchange.connection.write(atMost: .max, at: exchange.now) { _, _ in nil } == 3)
         exchange.write("def")
-        #expect(exchange.taken == 6)
+        #expect(exchange.taken == 3)
         exchange.receive(Self.small)
         #expect(exchange.record == ["head 200", "body a", "end", "closed"])
     }
@@ -250,16 +250,36 @@ import Testing
         #expect(exchange.record == ["head 200", "body a", "end", "closed"])
     }
 
-    @Test func `what nobody asks for is not read ahead without end`() {
+    @Test func `content is never kept, and none is read while the receiver is behind`() {
         var exchange = ClientExchange(Self.post(.none))
         exchange.receive("HTTP/1.1 200 OK\r\n\r\n")
-        let piece = [UInt8](repeating: 0x78, count: 32 * 1_024)
-        piece.withUnsafeBytes { exchange.connection.receive($0, at: exchange.now) }
-        #expect(exchange.connection.demand.reads == true)
-        piece.withUnsafeBytes { exchange.connection.receive($0, at: exchange.now) }
+        exchange.receive([UInt8](repeating: 0x78, count: 64 * 1_024))
+        #expect(exchange.connection.reader.unparsed.isEmpty && exchange.connection.demand.reads)
+        exchange.connection.holdBack(true, at: exchange.now)
         #expect(exchange.connection.demand.reads == false)
-        exchange.settle()
+        exchange.connection.holdBack(false, at: exchange.now)
         #expect(exchange.connection.demand.reads == true)
+    }
+
+    @Test func `a head that is kept stays, and one that is reused has nothing of the last`() {
+        let connection = ClientConnection(limits: ClientLimits(), at: .origin)
+        var kept: [ResponseHead] = []
+        for (index, lines) in [["A: 1", "B: 22"], ["C: 3"], ["D: 4444", "E: 5"], [], ["F: 6"]]
+            .enumerated()
+        {
+            connection.send(Self.post(.none), at: .origin)
+            _ = connection.write(atMost: .max, at: .origin) { $0.count + $1.count }
+            let bytes = Array(
+                (["HTTP/1.1 204 x"] + lines + ["", ""]).joined(separator: "\r\n").utf8
+            )
+            connection.receive(bytes.span, at: .origin) { head, _ in
+                #expect(head.fields.map { "\($0): \($1)" } == lines && head.dropped == .none)
+                if index == 1 { kept.append(head) } else { head.drop(.hopByHop) }
+            } content: { _ in
+            }
+            #expect((try? connection.finish(at: .origin)) != nil)
+        }
+        #expect(kept.map(\.fields) == [["C": "3"]])
     }
 
     @Test func `what goes beyond a limit is refused by its name`() {

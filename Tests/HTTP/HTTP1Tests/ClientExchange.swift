@@ -4,11 +4,11 @@ import Determinism
 
 @testable import HTTP1
 
-/// A client's connection with a socket that never blocks, and a transcript of its events.
+/// A client's connection with a socket that never blocks, and a transcript of its responses.
 struct ClientExchange: ~Copyable {
-    var connection: ClientConnection
+    let connection: ClientConnection
     var now = Instant.origin
-    /// The events, one per line; adjacent pieces of the body are joined.
+    /// What has come, one part per line; adjacent pieces of the body are joined.
     private(set) var transcript: [String] = []
     /// The bytes of the requests.
     private(set) var output: [UInt8] = []
@@ -38,7 +38,18 @@ struct ClientExchange: ~Copyable {
     }
 
     mutating func receive(_ bytes: some Collection<UInt8>) {
-        Array(bytes).withUnsafeBytes { connection.receive($0, at: now) }
+        let bytes = Array(bytes)
+        var lines = transcript
+        connection.receive(bytes.span, at: now) { head, _ in
+            let code = head.status.code
+            lines.append(code < 200 && code != 101 ? "interim \(code)" : "head \(code)")
+        } content: { content in
+            let text = String(decoding: Array(content), as: UTF8.self)
+            lines.append(
+                (lines.last?.hasPrefix("body ") == true ? lines.removeLast() : "body ") + text
+            )
+        }
+        transcript = lines
         settle()
     }
 
@@ -55,49 +66,38 @@ struct ClientExchange: ~Copyable {
         settle()
     }
 
-    /// Takes all unsent bytes, and records the events.
+    /// Takes all unsent bytes, and records the end.
     mutating func settle() {
-        while connection.unsentCount > 0 {
-            var count = 0
-            let piece = connection.withUnsent { one, two in
-                count = one.count + two.count
-                return Array(one) + Array(two)
-            }
-            output += piece
-            connection.sent(count, at: now)
+        var written: [UInt8] = []
+        taken += connection.write(atMost: .max, at: now) { one, two in
+            written += Array(one) + Array(two)
+            return one.count + two.count
         }
-        taken += connection.takeSentContent()
+        output += written
         listen()
     }
 
-    /// Records the events.
+    /// Records the end, if it has come.
     mutating func listen() {
-        while let event = connection.next(at: now) { note(event) }
-    }
-
-    private mutating func note(_ event: ClientEvent) {
-        switch event {
-        case .interim(let head): transcript.append("interim \(head.status.code)")
-        case .head(let head, _): transcript.append("head \(head.status.code)")
-        case .body(let content):
-            let text = String(decoding: content, as: UTF8.self)
-            if let last = transcript.last, last.hasPrefix("body ") {
-                transcript[transcript.count - 1] = last + text
-            } else {
-                transcript.append("body " + text)
+        do throws(ClientFailure) {
+            guard let trailers = try connection.finish(at: now) else { return }
+            transcript.append("end" + trailers.map { " \($0.name)=\($0.value)" }.joined())
+        } catch {
+            guard case .malformed(let fault) = error else {
+                return transcript.append("failed \(error)")
             }
-        case .end(let trailers):
-            let fields = trailers.map { " \($0.name)=\($0.value)" }.joined()
-            transcript.append("end" + fields)
-        case .failed(.malformed(let fault)): transcript.append("malformed \(fault.reason)")
-        case .failed(let failure): transcript.append("failed \(failure)")
+            transcript.append("malformed \(fault.reason)")
         }
     }
 
-    /// The events and the state of the connection.
+    /// The transcript and the state of the connection.
     var record: [String] {
         transcript + [
             connection.isIdle ? "idle" : connection.demand.ending == .both ? "closed" : "more"
         ]
     }
 }
+
+// The tests do not change the heads that they share.
+extension ClientRequest: @unchecked Sendable {}
+extension ResponseHead: @unchecked Sendable {}

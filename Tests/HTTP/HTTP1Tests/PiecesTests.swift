@@ -242,12 +242,12 @@ import Testing
 
     @Test func `the date of who made an answer stays`() {
         var one = Piecewise(Self.sized(1) + "a")
-        var answer = ServerResponse(
+        let answer = ServerResponse(
             .ok,
             fields: ["Date": "Mon, 01 Jan 2024 00:00:00 GMT"],
             date: Conversation.date
         )
-        answer.isProxied = true
+        answer.head.keepsDate = true
         _ = one.connection.stream(answer, length: 0, at: one.now)
         let text = one.taken()
         #expect(text.contains("\r\nDate: Mon, 01 Jan 2024 00:00:00 GMT\r\n"))

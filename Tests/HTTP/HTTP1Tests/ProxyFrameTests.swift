@@ -128,7 +128,7 @@ import Testing
     }
 
     @Test func `a head that cannot travel is not written`() {
-        var head = ClientRequest(.get, "/", fields: [:])
+        let head = ClientRequest(.get, "/", fields: [:])
         for number in 0...512 { head.fields.append("X-\(number)", "") }
         #expect(ProxyFrameWriter.request(head) == nil)
         head.fields = ["X": String(repeating: "x", count: 70_000)]
@@ -143,7 +143,7 @@ import Testing
             "Transfer-Encoding": "chunked", "Content-Length": "3", "Trailer": "X-Sum", "B": "2",
         ]
         func forwardable(_ fields: HeaderFields) -> HeaderFields {
-            var request = ClientRequest(.get, "/", fields: fields)
+            let request = ClientRequest(.get, "/", fields: fields)
             request.dropHopByHop()
             return request.fields
         }

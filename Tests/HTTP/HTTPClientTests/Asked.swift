@@ -7,8 +7,22 @@ import Synchronization
 import TestSupport
 import Testing
 
+// The tests do not change a head that another thread has.
+extension ClientRequest: @unchecked Sendable {}
+extension ResponseHead: @unchecked Sendable {}
+
+/// One call of a `RemoteListener`.
+enum UpstreamEvent: Equatable, Sendable {
+    case taken(Int)
+    case interim(HTTPStatus, HeaderFields)
+    case head(ResponseHead, body: BodyLength?)
+    case body([UInt8])
+    case end(trailers: HeaderFields)
+    case failed(UpstreamError)
+}
+
 /// One request of a test, with its events.
-final class Asked: Sendable {
+final class Asked: RemoteListener {
     private let events = Mutex<[UpstreamEvent]>([])
     private let own = Mutex<UpstreamRequest?>(nil)
     private let consumes: Bool
@@ -17,20 +31,24 @@ final class Asked: Sendable {
     init(_ client: UpstreamClient, _ request: ClientRequest, consumes: Bool = true) {
         self.consumes = consumes
         // Under the lock, so that no event is handled before `own` is set.
-        own.withLock { own in own = client.request(request) { [self] in hear($0) } }
+        own.withLock { own in own = client.request({ request.copy() }, for: self) }
     }
 
     convenience init(_ client: UpstreamClient, get target: String) {
         self.init(client, ClientRequest(.get, target, fields: [:]))
     }
 
-    private func hear(_ news: [UpstreamEvent]) {
-        events.withLock { $0 += news }
-        guard consumes else { return }
-        let count = news.reduce(0) { sum, event in
-            if case .body(let content) = event { sum + content.count } else { sum }
-        }
-        if count > 0 { own.withLock { $0 }?.consume(count) }
+    private func hear(_ event: UpstreamEvent) { events.withLock { $0.append(event) } }
+
+    func upstreamTook(_ count: Int) { hear(.taken(count)) }
+    func upstreamSent(interim head: ResponseHead) { hear(.interim(head.status, head.fields)) }
+    func upstreamSent(_ head: ResponseHead, body: BodyLength?) { hear(.head(head, body: body)) }
+    func upstreamEnded(trailers: HeaderFields) { hear(.end(trailers: trailers)) }
+    func upstreamFailed(_ error: UpstreamError) { hear(.failed(error)) }
+
+    func upstreamSent(_ content: borrowing Span<UInt8>) {
+        hear(.body(Array(content)))
+        if consumes { own.withLock { $0 }?.consume(content.count) }
     }
 
     var exchange: UpstreamRequest {

@@ -128,12 +128,12 @@ struct HTTPDriver: ~Copyable {
         _ body: [UInt8]
     ) -> ServerEffect {
         let text = String(decoding: body, as: UTF8.self)
-        var answer = ServerResponse(status, body: body, requestID: text, date: Self.date)
-        answer.fields.append("X-Path", head.path)
-        answer.fields.append("X-Text", text)
-        answer.fields.append(text, head.path)
-        answer.fields.append("Content-Length", "7")
-        if head.path.utf8.count % 7 == 3 { answer.fields.append("Connection", "close") }
+        let answer = ServerResponse(status, body: body, requestID: text, date: Self.date)
+        answer.head.fields.append("X-Path", head.path)
+        answer.head.fields.append("X-Text", text)
+        answer.head.fields.append(text, head.path)
+        answer.head.fields.append("Content-Length", "7")
+        if head.path.utf8.count % 7 == 3 { answer.head.fields.append("Connection", "close") }
         let hasContent = status.allowsContent && head.method != .head
         record.responses.append(.final(hasContent: hasContent))
         return connection.respond(answer, at: .origin)

@@ -45,19 +45,20 @@ enum RequestProperties {
         _ cut: UInt8,
         trailers: HeaderFields
     ) throws(BrokenProperty) -> [UInt8] {
-        var connection = ClientConnection(limits: ClientLimits(), at: .origin)
+        let connection = ClientConnection(limits: ClientLimits(), at: .origin)
         connection.send(request, at: .origin)
         for piece in cut.pieces(of: body) { connection.write(piece, at: .origin) }
         connection.endRequest(trailers: trailers, at: .origin)
-        try hold(connection.next(at: .origin) == nil, "the request fails")
+        var failure: ClientFailure?
+        do throws(ClientFailure) { _ = try connection.finish(at: .origin) } catch {
+            failure = error
+        }
+        try hold(failure == nil, "the request fails")
         var output: [UInt8] = []
-        var taken = 0
-        while connection.unsentCount > 0 {
-            let next = connection.withUnsent { Array($0) + Array($1) }
-            let count = min(next.count, 1 + Int(cut) * 3)
-            output += next.prefix(count)
-            connection.sent(count, at: .origin)
-            taken += connection.takeSentContent()
+        let taken = connection.write(atMost: .max, at: .origin) { one, two in
+            let next = (Array(one) + Array(two)).prefix(1 + Int(cut) * 3)
+            output += next
+            return next.count
         }
         try hold(taken == body.count, "\(taken) of \(body.count) bytes of content went")
         return output

@@ -30,7 +30,6 @@ enum ResponseProperties {
         limits.fieldBytes = 256
         limits.chunkLineBytes = 24
         limits.interimResponses = 3
-        limits.readAheadBytes = 64
         return limits
     }
 
@@ -62,10 +61,10 @@ enum ResponseProperties {
         _ choice: UInt8,
         passes: Bool
     ) throws(BrokenProperty) -> Record {
-        var connection = ClientConnection(limits: limits, at: .origin)
+        let connection = ClientConnection(limits: limits, at: .origin)
         let method: HTTPMethod = choice & 1 == 1 ? .head : .get
         connection.send(ClientRequest(method, "/", fields: ["Host": "a"]), at: .origin)
-        connection.sent(connection.unsentCount, at: .origin)
+        _ = connection.write(atMost: .max, at: .origin) { $0.count + $1.count }
         var record = Record()
         for piece in pieces {
             var rest = piece[...]
@@ -78,17 +77,17 @@ enum ResponseProperties {
                 } else {
                     // One byte at a time, so that it is seen where content begins.
                     let count = passes ? 1 : rest.count
-                    rest.prefix(count).withUnsafeBytes { connection.receive($0, at: .origin) }
+                    try receive(Array(rest.prefix(count)), by: connection, &record)
                     rest = rest.dropFirst(count)
                 }
-                try listen(&connection, &record)
-                let held = connection.input.count - connection.consumed
+                try finish(connection, &record)
+                let held = connection.reader.unparsed.count
                 try hold(held <= 64 + 256 + 66, "\(held) bytes are held")
             }
         }
         if choice & 2 == 2 {
             connection.receiveEnd()
-            try listen(&connection, &record)
+            try finish(connection, &record)
             try hold(record.isOver, "the server has closed, and it goes on")
         }
         record.isIdle = connection.isIdle
@@ -96,32 +95,40 @@ enum ResponseProperties {
         return record
     }
 
-    /// Hears what there is, which must come in order.
-    private static func listen(
-        _ connection: inout ClientConnection,
+    /// Records what the bytes complete, which must come in order.
+    private static func receive(
+        _ bytes: [UInt8],
+        by connection: ClientConnection,
         _ record: inout Record
     ) throws(BrokenProperty) {
-        while let event = connection.next(at: .origin) {
-            try hold(!record.isOver, "\(event) comes behind the end")
-            let isInBody = record.heads.last.map { $0.status.code >= 200 } ?? false
-            switch event {
-            case .interim(let head):
-                try hold(!isInBody && head.status.code < 200, "an interim response in a body")
-                try hold(head.status.code != 101, "101 was taken")
-                record.heads.append(head)
-            case .head(let head, let body):
-                record.body = body
-                try hold(!isInBody && head.status.code >= 200, "a second head")
-                record.heads.append(head)
-            case .body(let content):
-                try hold(isInBody && !content.isEmpty, "content without a head")
-                record.content += content
-            case .end(let trailers):
-                try hold(isInBody, "an end without a head")
-                record.end = trailers
-            case .failed(let failure): record.failure = failure
-            }
+        var next = record
+        var flaws: [String] = []
+        var isInBody: Bool { next.heads.last.map { $0.status.code >= 200 } ?? false }
+        connection.receive(bytes.span, at: .origin) { head, body in
+            if isInBody || next.isOver || head.status.code == 101 { flaws.append("a stray head") }
+            if head.status.code >= 200 { next.body = body }
+            next.heads.append(head)
+        } content: { content in
+            if !isInBody || next.isOver || content.isEmpty { flaws.append("stray content") }
+            next.content += Array(content)
         }
+        record = next
+        try hold(flaws.isEmpty, "\(flaws)")
+    }
+
+    private static func finish(
+        _ connection: ClientConnection,
+        _ record: inout Record
+    ) throws(BrokenProperty) {
+        let wasOver = record.isOver
+        do throws(ClientFailure) {
+            guard let trailers = try connection.finish(at: .origin) else { return }
+            record.end = trailers
+        } catch {
+            record.failure = error
+        }
+        try hold(!wasOver, "a second end")
+        try hold(record.end == nil || record.heads.last?.status.code ?? 0 >= 200, "no head")
     }
 
     /// A whole response with a length has its content where a plain reading finds it.

@@ -27,7 +27,7 @@ enum TargetProperties {
     private static func head(_ method: String, _ target: [UInt8]) -> RequestHead? {
         let bytes = Array("\(method) ".utf8) + target + Array(" HTTP/1.1\r\nHost: a\r\n\r\n".utf8)
         var parser = HeadParser()
-        guard let progress = try? parser.advance(bytes.span, HTTPLimits()),
+        guard let progress = try? parser.advance(bytes.span, HeadLimits(HTTPLimits())),
             case .complete(let head, let count) = progress, count == bytes.count
         else { return nil }
         return head

@@ -289,7 +289,7 @@ import Testing
     /// `ProxyFrameTests` show that what is written is read again.
     @Test func `the frames of the proxy have the bytes that were released`() throws {
         let plain = ClientRequest(.get, "/", fields: [:], length: .none)
-        var (waiting, upgrade) = (plain, plain)
+        let (waiting, upgrade) = (plain.copy(), plain.copy())
         (waiting.length, waiting.expectsContinue) = (.known(258), true)
         (upgrade.length, upgrade.isUpgrade) = (.chunked, true)
         let switched = ResponseHead(HTTPStatus(101), fields: ["Upgrade": "websocket"])

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TextForms
-
 /// How a request has failed at one instance, before any byte of a response was proxied.
 package enum AttemptFailure: Equatable, Sendable {
     /// The application has not seen the request.
@@ -43,9 +41,10 @@ package struct AttemptHistory: Sendable {
     /// Whether an application has broken or stalled under the request, which may be the cause.
     private var isSuspect: Bool = false
 
-    package init(_ method: Method, target: String) {
+    /// `targetHash` stands for the path and the query.
+    package init(_ method: Method, targetHash: UInt64) {
         self.method = method
-        self.target = QuickTargets.Digest(target)
+        target = QuickTargets.Digest(value: targetHash)
     }
 
     /// Notes a failure, and returns the instances for the next attempt; `nil` if there is none.
@@ -83,13 +82,6 @@ package struct QuickTargets: Sendable {
     package struct Digest: Equatable, Sendable {
         fileprivate let value: UInt64
         fileprivate var slot: Int { Int(value % UInt64(QuickTargets.capacity)) }
-
-        init(_ target: String) {
-            var hash = FNVHash()
-            var target: String = target
-            target.withUTF8 { hash.add($0) }
-            value = hash.value
-        }
     }
 
     private static let capacity: Int = 509

@@ -8,7 +8,7 @@ package struct InstanceKey: Hashable, Sendable {
     /// `nil` if the member chooses the instance.
     package let id: InstanceID?
     /// The hash of both.
-    let digest: Int
+    package let digest: Int
     /// Where a `Balancer` has its record of the instance; no part of the key's value.
     package internal(set) var slot: Int = .max
 

@@ -5,12 +5,11 @@ package import Determinism
 /// The client's side of one HTTP/1.1 connection (RFC 9112), without its socket.
 ///
 /// It sends one request at a time and receives its response; both bodies pass through in pieces.
-/// The driver, `UpstreamConnection` in `HTTPClient`, hands in bytes and the time, calls `next(at:)`
-/// until it returns `nil`, and looks at `demand`, `withUnsent` and `nextDeadline`. While `next` is
-/// not called, `demand.reads` becomes false, which makes the server wait. How the bytes were split
-/// never matters. Not copyable, like `ServerConnection`.
-package struct ClientConnection: ~Copyable, Sendable {
-    enum Phase: Equatable, Sendable {
+/// The driver, `UpstreamConnection` in `HTTPClient`, hands in bytes and the time, and gets the
+/// response lent while it does. At the end of each turn it asks `finish(at:)` whether the request
+/// is over, and looks at `demand` and `nextDeadline`. How the bytes were split never matters.
+package final class ClientConnection {
+    private enum Phase: Equatable, Sendable {
         /// Waits for a request; can go to `head`, `closed`.
         case idle
         /// Waits for the head of the response; can go to `body`, `closed`.
@@ -21,7 +20,7 @@ package struct ClientConnection: ~Copyable, Sendable {
     }
 
     /// The part of the request's body that has not been handed in.
-    enum Sending: Equatable, Sendable {
+    private enum Sending: Equatable, Sendable {
         case done
         /// A number of bytes.
         case known(Int)
@@ -32,48 +31,31 @@ package struct ClientConnection: ~Copyable, Sendable {
         case stopped
     }
 
-    let limits: ClientLimits
+    private let limits: ClientLimits
+    let reader: ResponseReader
     /// `ClientRequest.timeout` of the current request.
-    var timeout: Duration?
-    var phase = Phase.idle
-    var sending = Sending.done
-    var output = OutgoingPieces()
-    /// Bytes of content that were written or dropped since the last `takeSentContent()`.
-    var sentContent = 0
-
-    var input: [UInt8] = []
-    /// Bytes of `input` that have been parsed.
-    var consumed = 0
-    var parser = ResponseParser()
-    var reader = BodyDecoder(.none)
-    /// The fault in the body; `next` first delivers the content before it.
-    var fault: HTTPFault?
-    /// The failure that `next` delivers.
-    var failure: ClientFailure?
-    var isToHead = false
-    /// The other protocols that the request asks for.
-    var upgradeOffer: UpgradeOffer?
+    private var timeout: Duration?
+    private var phase = Phase.idle
+    private var sending = Sending.done
+    private var output = OutgoingPieces()
+    /// Bytes of content that were written or dropped since the last `write(atMost:at:_:)`.
+    private var sentContent: Int = 0
+    /// The failure that `finish` throws.
+    private var failure: ClientFailure?
     /// Whether the client has ended the bytes of another protocol.
-    var hasEndedUpgrade = false
-    var keepsAlive = false
-    var endsWithConnection = false
-    /// The interim responses of the second that ends at `interimEnd`.
-    var interimCount = 0
-    var interimEnd: Instant = .origin
-    var peerHasEnded = false
+    private var hasEndedUpgrade: Bool = false
+    private var peerHasEnded: Bool = false
     /// Whether a byte of this response has arrived.
-    package internal(set) var hasReceived = false
-
-    var since: Instant
-    var lastWrite: Instant
-    var lastProgress: Instant
-    var isHeldBack = false
+    package private(set) var hasReceived: Bool = false
+    private var since: Instant
+    private var lastWrite: Instant
+    private var lastProgress: Instant
+    private var isHeldBack: Bool = false
 
     package init(limits: ClientLimits, at now: Instant) {
         self.limits = limits
-        since = now
-        lastWrite = now
-        lastProgress = now
+        reader = ResponseReader(limits)
+        (since, lastWrite, lastProgress) = (now, now, now)
     }
 
     // MARK: The request
@@ -82,14 +64,12 @@ package struct ClientConnection: ~Copyable, Sendable {
     package var isIdle: Bool { phase == .idle && !peerHasEnded }
 
     /// Sends the head of a valid request over an idle connection.
-    package mutating func send(_ request: ClientRequest, at now: Instant) {
+    package func send(_ request: ClientRequest, at now: Instant) {
         precondition(isIdle, "a connection that is busy")
         assert(request.isValid, "a request that cannot be sent")
         phase = .head
-        isToHead = request.method == .head
+        reader.expect(request)
         timeout = request.timeout
-        upgradeOffer = UpgradeOffer(request[.upgrade])
-        interimCount = 0
         hasReceived = false
         since = now
         lastWrite = now
@@ -104,7 +84,7 @@ package struct ClientConnection: ~Copyable, Sendable {
     }
 
     /// Sends more of the request's body; above the stated length, the request fails.
-    package mutating func write(_ content: [UInt8], at now: Instant) {
+    package func write(_ content: [UInt8], at now: Instant) {
         guard isBusy, !content.isEmpty else { return }
         switch sending {
         case .stopped:
@@ -133,7 +113,7 @@ package struct ClientConnection: ~Copyable, Sendable {
     /// Ends the request's body; below the stated length, the request fails.
     ///
     /// Trailers are sent only after chunks.
-    package mutating func endRequest(trailers: HeaderFields = HeaderFields(), at now: Instant) {
+    package func endRequest(trailers: HeaderFields = HeaderFields(), at now: Instant) {
         guard isBusy else { return }
         switch sending {
         case .stopped, .done: return
@@ -155,78 +135,26 @@ package struct ClientConnection: ~Copyable, Sendable {
     }
 
     /// The driver has written `count` bytes of `directRoom`.
-    package mutating func passedOn(_ count: Int, at now: Instant) {
+    package func passedOn(_ count: Int, at now: Instant) {
         guard case .known(let left) = sending else { return }
         sending = count < left ? .known(left - count) : .done
         sent(0, at: now)
     }
 
-    var isBusy: Bool { failure == nil && (phase == .head || phase == .body) }
+    private var isBusy: Bool { failure == nil && (phase == .head || phase == .body) }
 
-    private mutating func beginWrite(at now: Instant) {
+    private func beginWrite(at now: Instant) {
         if output.isEmpty { lastWrite = now }
     }
 
-    /// Bytes of content that were written or dropped since the last call.
-    package mutating func takeSentContent() -> Int {
-        defer { sentContent = 0 }
-        return sentContent
-    }
+    /// Bytes that are to be written.
+    package var unsentCount: Int { output.count }
 
-    // MARK: The network
-
-    package mutating func receive(_ bytes: UnsafeRawBufferPointer, at now: Instant) {
-        guard !bytes.isEmpty, phase != .closed else { return }
-        lastProgress = now
-        hasReceived = true
-        guard phase != .idle else {
-            // Without a request there is no response.
-            phase = .closed
-            return
-        }
-        if consumed > 0 {
-            input.removeSubrange(0..<consumed)
-            consumed = 0
-        }
-        var taken = 0
-        if phase == .body, input.isEmpty, fault == nil {
-            taken = advanceBody(bytes.bindMemory(to: UInt8.self).span)
-        }
-        input.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[taken...]))
-    }
-
-    /// How many of the next bytes are content, without framing between them.
+    /// Writes about `budget` bytes at most; returns how much content has been written or dropped.
     ///
-    /// The driver may deliver these itself, and call `passed(_:at:)` instead of `receive`.
-    package var contentAhead: Int {
-        guard phase == .body, consumed == input.count, fault == nil, reader.body.isEmpty else {
-            return 0
-        }
-        return reader.contentAhead
-    }
-
-    /// The driver has delivered `count` bytes of `contentAhead`.
-    package mutating func passed(_ count: Int, at now: Instant) {
-        lastProgress = now
-        reader.pass(count)
-    }
-
-    /// The server has closed its sending side.
-    package mutating func receiveEnd() {
-        peerHasEnded = true
-        if phase == .idle { phase = .closed }
-    }
-
-    /// The connection is broken, which fails the current request.
-    package mutating func receiveBreak() {
-        if isBusy { failure = .closed } else { phase = .closed }
-    }
-
-    /// Writes about `budget` bytes at most, and returns `takeSentContent()`.
-    ///
-    /// `write` gets the parts of `withUnsent`, and returns how many bytes the socket has taken, or
-    /// `nil` if it takes no more.
-    package mutating func write(
+    /// `write` gets the next bytes in two parts, and returns how many the socket has taken. After
+    /// `nil` it takes no more, but an earlier response may still be read.
+    package func write(
         atMost budget: Int,
         at now: Instant,
         _ write: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Int?
@@ -234,48 +162,166 @@ package struct ClientConnection: ~Copyable, Sendable {
         var left: Int = budget
         while !output.isEmpty, left > 0 {
             switch output.withNext(write) {
-            case nil: cannotWrite(at: now)
+            case nil:
+                stopSending()
+                if phase == .head { since = now }
             case 0?: left = 0
             case let count?:
                 sent(count, at: now)
                 left -= count
             }
         }
-        return takeSentContent()
+        return exchange(&sentContent, with: 0)
     }
 
-    /// The socket has taken `count` bytes of `withUnsent`.
-    package mutating func sent(_ count: Int, at now: Instant) {
+    private func sent(_ count: Int, at now: Instant) {
         sentContent += output.removeFirst(count)
         lastWrite = now
         if output.isEmpty, sending == .done, phase == .head { since = now }
     }
 
-    /// The socket takes no more bytes, but an earlier response may still be read.
-    package mutating func cannotWrite(at now: Instant) {
-        guard phase != .closed else { return }
-        stopSending()
-        if phase == .head { since = now }
-    }
-
-    mutating func stopSending() {
+    private func stopSending() {
         guard sending != .done || !output.isEmpty else { return }
         sending = .stopped
         sentContent += output.removeAll()
     }
-}
 
-/// The events of one request, in this order; the last one is `end` or `failed`.
-package enum ClientEvent: Equatable, Sendable {
-    /// An interim response (RFC 9110 §15.2), such as 100 or 103.
-    case interim(ResponseHead)
-    /// The final response, whose body follows; after 101, the bytes of another protocol.
+    // MARK: The response
+
+    /// Lends what `bytes` complete: interim heads (RFC 9110 §15.2), the final one, and content.
     ///
-    /// `body` is `nil` if the body ends with the connection.
-    case head(ResponseHead, body: BodyLength?)
-    case body([UInt8])
-    case end(trailers: HeaderFields)
-    case failed(ClientFailure)
+    /// A head comes with the length of its body, which is `nil` if that ends with the connection.
+    /// After 101, the content is the bytes of another protocol.
+    package func receive(
+        _ bytes: borrowing Span<UInt8>,
+        at now: Instant,
+        head takeHead: (ResponseHead, BodyLength?) -> Void,
+        content takeContent: (borrowing Span<UInt8>) -> Void
+    ) {
+        guard !bytes.isEmpty else { return }
+        (lastProgress, hasReceived) = (now, true)
+        // Without a request there is no response.
+        if phase == .idle { phase = .closed }
+        guard isBusy else { return }
+        func take(_ head: ResponseHead, _ body: BodyLength?) {
+            if reader.framing == nil { since = now } else { phase = .body }
+            if head.status == .switchingProtocols { sending = .upgraded }
+            takeHead(head, body)
+        }
+        reader.read(bytes, at: now, head: take, content: takeContent)
+    }
+
+    /// How many of the next bytes are content that the driver may pass on itself; see `passed`.
+    package var contentAhead: Int { phase == .body ? reader.contentAhead : 0 }
+
+    /// The driver has delivered `count` bytes of `contentAhead`.
+    package func passed(_ count: Int, at now: Instant) {
+        lastProgress = now
+        reader.pass(count)
+    }
+
+    /// The server has closed its sending side.
+    package func receiveEnd() {
+        peerHasEnded = true
+        if phase == .idle { phase = .closed }
+    }
+
+    /// The connection is broken, which fails the current request.
+    package func receiveBreak() { if isBusy { failure = .closed } else { phase = .closed } }
+
+    /// Ends the request if its response is complete, and returns the trailers; otherwise `nil`.
+    package func finish(at now: Instant) throws(ClientFailure) -> HeaderFields? {
+        guard phase == .head || phase == .body else { return nil }
+        let endsHere: Bool = peerHasEnded && phase == .body && reader.framing?.body == nil
+        let isComplete: Bool = reader.isComplete || endsHere
+        let cause: ClientFailure? =
+            failure.take() ?? reader.fault.map(ClientFailure.malformed)
+            ?? (peerHasEnded && !isComplete ? .closed : nil)
+        if let cause {
+            close()
+            throw cause
+        }
+        guard isComplete else {
+            guard phase == .body else { return nil }
+            // An idle stream keeps no buffer.
+            output.dropSpare()
+            reader.dropSpare()
+            return nil
+        }
+        // Bytes behind the response belong to no request. Behind a request that was not sent whole,
+        // the server would take the next one for the rest of its body.
+        let isReusable: Bool =
+            reader.framing?.keepsAlive == true && !reader.hasSurplus && sending == .done
+            && output.isEmpty && !peerHasEnded
+        if isReusable { (phase, since) = (.idle, now) } else { close() }
+        return reader.takeTrailers()
+    }
+
+    private func close() {
+        phase = .closed
+        stopSending()
+    }
+
+    // MARK: The socket and the timer
+
+    package var demand: SocketDemand {
+        guard phase != .closed else {
+            return SocketDemand(reads: false, writes: false, ending: .both)
+        }
+        return SocketDemand(
+            reads: !peerHasEnded && !isHeldBack,
+            writes: !output.isEmpty,
+            ending: hasEndedUpgrade && output.isEmpty ? .sending : .none
+        )
+    }
+
+    /// Stops reading, and the time of `bodyProgress`, while the receiver is busy.
+    package func holdBack(_ isHeldBack: Bool, at now: Instant) {
+        guard isHeldBack != self.isHeldBack else { return }
+        self.isHeldBack = isHeldBack
+        lastProgress = now
+    }
+
+    /// When to call `advance(to:)`.
+    package var nextDeadline: Instant? {
+        guard failure == nil else { return isHeldBack ? nil : since }
+        switch phase {
+        case .closed: return nil
+        case .idle: return since + limits.idle
+        case .head where !output.isEmpty: return lastWrite + writeStall
+        case .head:
+            return sending == .done || sending == .stopped
+                ? since + (timeout ?? limits.headTime) : nil
+        case .body:
+            let write: Instant? = bodyWriteDeadline
+            guard !isHeldBack, let progress = limits.bodyProgress else { return write }
+            return min(write ?? lastProgress + progress, lastProgress + progress)
+        }
+    }
+
+    private var writeStall: Duration { max(limits.writeStall, timeout ?? .zero) }
+
+    /// When the rest of the request is dropped, because the server responds without reading it.
+    ///
+    /// The bytes of another protocol wait instead: neither side would notice the gap.
+    private var bodyWriteDeadline: Instant? {
+        let isUpgraded: Bool = sending == .upgraded || hasEndedUpgrade
+        return output.isEmpty || isUpgraded ? nil : lastWrite + writeStall
+    }
+
+    /// Acts on a deadline, if one has passed; `finish(at:)` may then throw.
+    package func advance(to now: Instant) {
+        guard failure == nil, let deadline = nextDeadline, deadline <= now else { return }
+        switch phase {
+        case .closed: return
+        case .idle: phase = .closed
+        case .head: failure = output.isEmpty ? .headTimeout : .writeStall
+        case .body:
+            if let write = bodyWriteDeadline, write <= now { stopSending() }
+            guard !isHeldBack, let progress = limits.bodyProgress else { return }
+            if lastProgress + progress <= now { failure = .bodyTimeout }
+        }
+    }
 }
 
 /// Why a request failed and its connection was closed.

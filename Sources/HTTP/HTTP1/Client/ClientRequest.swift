@@ -5,8 +5,9 @@ import TextForms
 /// The head of a request that is sent on: by a `ClientConnection`, or in a frame to a member.
 ///
 /// The fields that have come from the client stay as the parser has left them. A filter only adds
-/// roles to `dropped`, and this node's own fields stand apart in `added`.
-package struct ClientRequest: Sendable {
+/// roles to `dropped`, and this node's own fields stand apart in `added`. The same object passes
+/// from the listener to each attempt's transport, which writes it straight into its output.
+package final class ClientRequest {
     package enum Length: Hashable, Sendable {
         /// There is no body.
         case none
@@ -25,12 +26,17 @@ package struct ClientRequest: Sendable {
         }
     }
 
-    package var method: HTTPMethod
-    /// A path with its query, percent-encoded, or `*`.
-    package var target: String
+    private enum Target {
+        case text(String)
+        /// A range of `received`, which the parser has checked.
+        case received(Range<Int>)
+    }
+
+    package private(set) var method: HTTPMethod
+    private var place: Target
     private(set) var received: HeaderFields
     private(set) var dropped: FieldRoles = .none
-    package var added = HeaderFields()
+    private(set) var added = HeaderFields()
     package var length: Length
     /// Whether the client waits for 100 Continue before it sends the body.
     package var expectsContinue: Bool
@@ -50,11 +56,70 @@ package struct ClientRequest: Sendable {
         isUpgrade: Bool = false
     ) {
         self.method = method
-        self.target = target
+        place = .text(target)
         received = fields
         self.length = length
         self.expectsContinue = expectsContinue
         self.isUpgrade = isUpgrade
+    }
+
+    /// An empty head, for `pass`.
+    package convenience init() { self.init(.get, "", fields: HeaderFields()) }
+
+    /// Becomes a client's request as an intermediary passes it on, before the listener's filters.
+    ///
+    /// The head must be empty.
+    package func pass(_ request: RequestHead) {
+        assert(received.isEmpty && added.isEmpty, "a head that is in use")
+        method = request.method
+        place = request.plainTarget.map(Target.received) ?? .text(request.pathAndQuery)
+        received = request.fields
+        length =
+            switch request.length {
+            case .none: .none
+            case .bytes(let count): .known(count)
+            case .chunked: .chunked
+            }
+        expectsContinue = request.expectsContinue
+        dropHopByHop()
+    }
+
+    /// Forgets the request, and keeps the memory of a few added fields.
+    package func removeAll() {
+        (method, place, length) = (.get, .received(0..<0), .none)
+        (received, dropped) = (HeaderFields(), .none)
+        (expectsContinue, isUpgrade, loginOwner, timeout) = (false, false, nil, nil)
+        if added.storage.count <= 1_024 { added.removeAll() } else { added = HeaderFields() }
+    }
+
+    /// A head for one attempt, whose changes the next attempt must not see.
+    package func copy() -> ClientRequest {
+        let copy = ClientRequest(method, "", fields: received, length: length)
+        (copy.place, copy.dropped, copy.added) = (place, dropped, added)
+        (copy.expectsContinue, copy.isUpgrade) = (expectsContinue, isUpgrade)
+        (copy.loginOwner, copy.timeout) = (loginOwner, timeout)
+        return copy
+    }
+
+    /// A path with its query, percent-encoded, or `*`.
+    package var target: String {
+        get { withTarget { String(decoding: $0, as: UTF8.self) } }
+        set { place = .text(newValue) }
+    }
+
+    package var targetHash: UInt64 {
+        var hash = FNVHash()
+        withTarget { hash.add($0) }
+        return hash.value
+    }
+
+    @inline(__always)
+    private func withTarget<Result>(_ body: (HeaderFields.Bytes) -> Result) -> Result {
+        switch place {
+        case .text(var text): text.withUTF8(body)
+        case .received(let range):
+            received.storage.withUnsafeBufferPointer { body(.init(rebasing: $0[range])) }
+        }
     }
 
     /// A copy of all fields that are sent, for the rare change of one; they must have a `Host`.
@@ -69,19 +134,30 @@ package struct ClientRequest: Sendable {
             all.append(contentsOf: added)
             return all
         }
-        set { (received, added) = (HeaderFields(), newValue) }
+        set { (place, received, added) = (.text(target), HeaderFields(), newValue) }
     }
 
     /// Leaves out the fields that have one of the roles; those that are added later stay.
-    package mutating func drop(_ roles: FieldRoles) {
+    package func drop(_ roles: FieldRoles) {
         dropped |= roles
         if added.roles.meets(roles) { added = added.without(roles) }
     }
 
-    /// Adds the fields, and makes `room` for as many bytes of further ones.
-    package mutating func add(_ own: HeaderFields, room: Int) {
-        if added.isEmpty { added = own } else { added.append(contentsOf: own) }
-        added.reserve(room)
+    package func add(_ own: HeaderFields) {
+        added.append(contentsOf: own)
+    }
+
+    package func add(_ token: FieldToken, _ value: String) { added.append(token, value) }
+    package func add(_ name: String, _ value: String) { added.append(name, value) }
+
+    /// Adds the value of the first field `source` of `request`, if it has one, as `token`.
+    package func add(_ token: FieldToken, like source: FieldToken, of request: RequestHead) {
+        added.append(token, like: source, of: request.fields)
+    }
+
+    /// False if no field that is sent has one of the roles.
+    package func mayHave(_ roles: FieldRoles) -> Bool {
+        (received.roles.without(dropped) | added.roles).meets(roles)
     }
 
     package func contains(_ token: FieldToken) -> Bool {
@@ -90,7 +166,8 @@ package struct ClientRequest: Sendable {
 
     package func containsOnce(_ token: FieldToken) -> Bool {
         let isKept: Bool = received.contains(token, except: dropped)
-        return added.count(of: token) + (isKept ? received.count(of: token) : 0) == 1
+        guard isKept else { return added.contains(token) && !added.repeats(token) }
+        return !received.repeats(token) && !added.contains(token)
     }
 
     /// The value of the first such field.
@@ -111,23 +188,24 @@ package struct ClientRequest: Sendable {
                 return false
             }
         }
-        var target: String = target
-        return target.withUTF8 { bytes in
+        if case .received = place { return true }
+        return withTarget { bytes in
             !bytes.isEmpty && bytes.allSatisfy { $0 > ASCII.space && $0 < ASCII.delete }
         }
     }
 
     package var hasNoContent: Bool { length.bytes == 0 }
+    package var hasBody: Bool { if case .none = length { false } else { true } }
 
-    /// Serializes the head (RFC 9112 §3).
+    /// Serializes the head (RFC 9112 §3) of a request that `isValid`.
     func appendHead(to output: inout [UInt8]) {
-        let name: String = method.name
+        var name: String = method.name
         let capacity: Int =
-            96 + name.utf8.count + target.utf8.count + received.lineBytes + added.lineBytes
+            96 + name.utf8.count + withTarget(\.count) + received.lineBytes + added.lineBytes
         ShortText.append(to: &output, capacity: capacity) { text in
-            text.put(value: name)
+            name.withUTF8 { text.put(bytes: $0) }
             text.put(" ")
-            text.put(value: target)
+            withTarget { text.put(bytes: $0) }
             text.put(" HTTP/1.1")
             text.put(received, except: dropped | .framing)
             text.put(added, except: .framing)
@@ -152,7 +230,7 @@ package struct ClientRequest: Sendable {
 }
 
 extension ClientRequest: Equatable {
-    package static func == (a: Self, b: Self) -> Bool {
+    package static func == (a: ClientRequest, b: ClientRequest) -> Bool {
         (a.method, a.target, a.fields, a.length) == (b.method, b.target, b.fields, b.length)
             && (a.expectsContinue, a.isUpgrade) == (b.expectsContinue, b.isUpgrade)
             && (a.loginOwner, a.timeout) == (b.loginOwner, b.timeout)
@@ -194,8 +272,6 @@ package struct ClientLimits: Equatable, Sendable {
     /// Shorter than the 2 s of gunicorn, and than any whole second that a server may be set to: a
     /// request that meets the server's close is lost.
     package var idle: Duration = .milliseconds(900)
-    /// Bytes that may wait for `next(at:)`.
-    package var readAheadBytes = 64 * 1024
 
     package init() {}
 

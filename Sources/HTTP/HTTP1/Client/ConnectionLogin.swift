@@ -15,6 +15,8 @@ package enum ConnectionLogin: Equatable, Sendable {
     /// Most challenges; with more, one client could keep the connection from all that wait.
     private static let stepLimit: Int = 4
 
+    package var isAbsent: Bool { self == .absent }
+    package var isOver: Bool { self == .over }
     package var owner: String? { if case .challenged(let owner, _) = self { owner } else { nil } }
 
     package mutating func note(_ response: ResponseHead, to request: ClientRequest) {

@@ -14,61 +14,58 @@ struct OutgoingPieces: Sendable {
     /// The largest storage that is kept for the next head.
     private static let spareBytes: Int = 4 * 1024
 
+    /// The pieces before `open`, from the index `first` on; a request without a body has none.
     private var pieces: [Piece] = []
-    private var spare: [UInt8] = []
-    /// The index of the first piece that is not written.
-    private var first = 0
-    /// Bytes of that piece that are written.
-    private var written = 0
+    private var first: Int = 0
+    /// The last piece, to which small ones are joined; it keeps its memory for the next head.
+    private var open = Piece(bytes: [], content: 0)
+    /// Bytes of the first piece that are written.
+    private var written: Int = 0
     /// Bytes that wait.
-    private(set) var count = 0
+    private(set) var count: Int = 0
     /// Bytes of content that wait, including those of a piece that is written in part.
-    private(set) var content = 0
+    private(set) var content: Int = 0
 
     var isEmpty: Bool { count == 0 }
 
     /// Appends framing.
+    @inline(__always)
     mutating func append(_ build: (inout [UInt8]) -> Void) {
-        makeLastSmall()
-        let last = pieces.count - 1
-        let before = pieces[last].bytes.count
-        build(&pieces[last].bytes)
-        count += pieces[last].bytes.count - before
+        let before: Int = open.bytes.count
+        build(&open.bytes)
+        count += open.bytes.count - before
+        if open.bytes.count >= Self.largeBytes { closePiece() }
     }
 
     mutating func append(content bytes: [UInt8]) {
-        count += bytes.count
         content += bytes.count
-        guard bytes.count < Self.largeBytes else {
-            pieces.append(Piece(bytes: bytes, content: bytes.count))
-            return
+        guard bytes.count >= Self.largeBytes else {
+            open.content += bytes.count
+            return append { $0 += bytes }
         }
-        makeLastSmall()
-        let last = pieces.count - 1
-        pieces[last].bytes.append(contentsOf: bytes)
-        pieces[last].content += bytes.count
+        count += bytes.count
+        closePiece()
+        pieces.append(Piece(bytes: bytes, content: bytes.count))
     }
 
-    private mutating func makeLastSmall() {
-        if first < pieces.count, let last = pieces.last, last.bytes.count < Self.largeBytes {
-            return
+    private mutating func closePiece() {
+        if !open.bytes.isEmpty {
+            pieces.append(exchange(&open, with: Piece(bytes: [], content: 0)))
         }
-        pieces.append(Piece(bytes: exchange(&spare, with: []), content: 0))
     }
 
-    mutating func dropSpare() { spare = [] }
+    mutating func dropSpare() { if open.bytes.isEmpty { open.bytes = [] } }
 
     /// Calls `body` with the next two pieces; each may be empty.
+    @inline(__always)
     func withNext<Result>(
         _ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Result
     ) -> Result {
-        guard first < pieces.count else {
-            return body(UnsafeRawBufferPointer(start: nil, count: 0), .init(start: nil, count: 0))
-        }
-        return pieces[first].bytes.withUnsafeBytes { one in
+        (pieces.isEmpty ? open.bytes : pieces[first].bytes).withUnsafeBytes { one in
             let rest = UnsafeRawBufferPointer(rebasing: one[written...])
-            guard first + 1 < pieces.count else { return body(rest, .init(start: nil, count: 0)) }
-            return pieces[first + 1].bytes.withUnsafeBytes { body(rest, $0) }
+            guard !pieces.isEmpty else { return body(rest, .init(start: nil, count: 0)) }
+            let second: Piece = first + 1 < pieces.count ? pieces[first + 1] : open
+            return second.bytes.withUnsafeBytes { body(rest, $0) }
         }
     }
 
@@ -76,34 +73,30 @@ struct OutgoingPieces: Sendable {
     ///
     /// - Returns: how many were content; a piece with framing counts when it is complete.
     mutating func removeFirst(_ number: Int) -> Int {
-        var left = min(max(0, number), count)
+        var left: Int = min(max(0, number), count)
         count -= left
-        var done = 0
+        var done: Int = 0
         while first < pieces.count, left >= pieces[first].bytes.count - written {
-            left -= pieces[first].bytes.count - written
-            done += pieces[first].content
-            written = 0
-            var bytes: [UInt8] = exchange(&pieces[first].bytes, with: [])
-            if bytes.capacity <= Self.spareBytes {
-                bytes.removeAll(keepingCapacity: true)
-                spare = bytes
-            }
+            left -= pieces[first].bytes.count - exchange(&written, with: 0)
+            done += exchange(&pieces[first], with: Piece(bytes: [], content: 0)).content
             first += 1
         }
-        // A body of megabytes must show its progress.
-        if left > 0, pieces[first].content == pieces[first].bytes.count - written {
-            pieces[first].content -= left
-            done += left
+        if first > 0, first == pieces.count || first >= 32 {
+            pieces.removeFirst(exchange(&first, with: 0))
         }
-        written += left
+        if isEmpty {
+            done += exchange(&open.content, with: 0)
+            open.bytes.removeAll(keepingCapacity: open.bytes.capacity <= Self.spareBytes)
+            written = 0
+        } else {
+            // A body of megabytes must show its progress.
+            if !pieces.isEmpty, pieces[first].content == pieces[first].bytes.count - written {
+                pieces[first].content -= left
+                done += left
+            }
+            written += left
+        }
         content -= done
-        if first == pieces.count {
-            pieces.removeAll(keepingCapacity: true)
-            first = 0
-        } else if first >= 32 {
-            pieces.removeSubrange(..<first)
-            first = 0
-        }
         return done
     }
 

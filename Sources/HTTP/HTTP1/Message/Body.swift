@@ -2,7 +2,7 @@
 
 /// Reads the body of one message, by its length or by its chunks (RFC 9112 §6, §7.1).
 ///
-/// `ServerConnection` and `ClientConnection` read bodies with it.
+/// `ServerConnection` and `ResponseReader` read bodies with it.
 struct BodyDecoder: Equatable, Sendable {
     private enum State: Equatable, Sendable {
         case data(remaining: Int)
@@ -190,8 +190,7 @@ struct BodyDecoder: Equatable, Sendable {
             guard trailerFields <= limits.fields else {
                 throw .tooManyFields(limit: limits.fields)
             }
-            let colon: Int = bytes.first(ASCII.colon, from: line.lowerBound, to: line.upperBound)
-            let field = try FieldLine(bytes, line, colon: colon)
+            let field = try FieldLine(bytes, line)
             if keepsTrailers { trailers.append(field, of: bytes) }
             return count
         }

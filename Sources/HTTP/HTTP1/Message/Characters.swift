@@ -22,14 +22,6 @@ package enum ASCII {
     @inline(__always)
     static func isToken(_ byte: UInt8) -> Bool { tokens.contains(byte) }
 
-    /// The characters of a path: `pchar` and `/` of RFC 3986 §3.3, and `%`.
-    @inline(__always)
-    static func isPath(_ byte: UInt8) -> Bool { path.contains(byte) }
-
-    /// The characters of a query: those of RFC 3986 §3.4, and those that browsers do not encode.
-    @inline(__always)
-    static func isQuery(_ byte: UInt8) -> Bool { query.contains(byte) }
-
     /// The value of a decimal digit.
     @inline(__always)
     static func digit(_ byte: UInt8) -> Int? {
@@ -51,7 +43,9 @@ package enum ASCII {
     // Numbers, which become static data: tables computed from strings would be initialised lazily,
     // with a check at each use. `CharacterTableTests` compares them with the characters.
     static let tokens = CharacterTable(low: 0x03FF_6CFA_0000_0000, high: 0x57FF_FFFF_C7FF_FFFE)
+    /// The characters of a path: `pchar` and `/` of RFC 3986 §3.3, and `%`.
     static let path = CharacterTable(low: 0x2FFF_FFF2_0000_0000, high: 0x47FF_FFFE_87FF_FFFF)
+    /// The characters of a query: those of RFC 3986 §3.4, and those that browsers do not encode.
     static let query = CharacterTable(low: 0xAFFF_FFF2_0000_0000, high: 0x7FFF_FFFF_EFFF_FFFF)
     /// The characters of a host name.
     static let hostName = CharacterTable(low: 0x03FF_6000_0000_0000, high: 0x47FF_FFFE_87FF_FFFE)
@@ -65,6 +59,8 @@ struct CharacterTable: Sendable {
     let low: UInt64
     /// Bit n is the character 64 + n.
     let high: UInt64
+
+    var withoutPercent: Self { Self(low: low & ~(1 << 0x25), high: high) }
 
     @inline(__always)
     func contains(_ byte: UInt8) -> Bool {
@@ -118,6 +114,26 @@ extension Span<UInt8> {
         return agrees(at: 0, 0x4040 as UInt16) && agrees(at: length &- 2, 0x4040 as UInt16)
     }
 
+    /// The eight bytes from `index` on, the first as the lowest; those beyond the end are zero.
+    @inline(__always)
+    func word(at index: Int) -> UInt64 {
+        guard index >= 0, index <= count &- 8 else { return lastWord(at: index) }
+        return UInt64(
+            littleEndian: bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: index, as: UInt64.self)
+        )
+    }
+
+    private func lastWord(at start: Int) -> UInt64 {
+        precondition(start >= 0 && start > count &- 8, "a word that is not the last")
+        guard count < 8 else {
+            let last = bytes.unsafeLoadUnaligned(fromByteOffset: count &- 8, as: UInt64.self)
+            return UInt64(littleEndian: last) >> (8 &* (start &+ 8 &- count))
+        }
+        var word: UInt64 = 0
+        for index in (start..<count).reversed() { word = word << 8 | UInt64(self[index]) }
+        return word
+    }
+
     /// Removes spaces and tabs from the ends of `range` (OWS, RFC 9110 §5.6.3).
     @inline(__always)
     func trimmed(_ range: Range<Int>) -> Range<Int> {
@@ -137,11 +153,21 @@ extension Span<UInt8> {
         return trimmed(start..<comma)
     }
 
-    /// The index of the first control character or tab from `start` on; `end` if there is none.
+    /// The index of the first byte that is no printable ASCII from `start` on; else `end`.
     @inline(__always)
+    func firstUnprintable(from start: Int, to end: Int) -> Int {
+        search(from: start, to: end) { word, ones in (word &- ones &* 0x20) | (word &+ ones) }
+    }
+
+    /// The index of the first control character but the tab from `start` on; else `end`.
     func firstControl(from start: Int, to end: Int) -> Int {
-        search(from: start, to: end) { word, ones in
-            ((word &- ones &* 0x20) | ((word ^ (ones &* 0x7F)) &- ones)) & ~word
+        var index: Int = start
+        while true {
+            index = search(from: index, to: end) { word, ones in
+                ((word &- ones &* 0x20) | ((word ^ (ones &* 0x7F)) &- ones)) & ~word
+            }
+            guard index < end, self[index] == ASCII.tab else { return index }
+            index &+= 1
         }
     }
 
@@ -156,7 +182,7 @@ extension Span<UInt8> {
 
     /// Looks at eight bytes at once: `mark` sets the high bit of the first that is wanted.
     ///
-    /// It does so by a subtraction, whose borrow can mark only bytes behind that one.
+    /// It does so by sums and differences, whose carry can mark only bytes behind that one.
     @inline(__always)
     private func search(from start: Int, to end: Int, _ mark: (UInt64, _ ones: UInt64) -> UInt64)
         -> Int
@@ -172,18 +198,26 @@ extension Span<UInt8> {
             if found != 0 { return Swift.min(end, index &+ found.trailingZeroBitCount / 8) }
             index &+= 8
         }
-        while index < end, mark(UInt64(self[index]), ones) & 0x80 == 0 { index &+= 1 }
-        return Swift.min(end, index)
+        guard index < end else { return end }
+        let found: UInt64 = mark(lastWord(at: index), ones) & (ones &* 0x80)
+        return Swift.min(end, index &+ found.trailingZeroBitCount / 8)
+    }
+
+    /// The index of the first byte from `start` on that is not in `table`; else `end`.
+    @inline(__always)
+    func first(notIn table: CharacterTable, from start: Int, to end: Int) -> Int {
+        precondition(start >= 0 && end <= count, "a search beyond the bytes")
+        var index: Int = start
+        while index < end, table.contains(self[unchecked: index]) { index &+= 1 }
+        return index
     }
 
     /// Whether the bytes in `range` may be the value of a field.
     @inline(__always)
     func isFieldValue(_ range: Range<Int>) -> Bool {
-        var index: Int = firstControl(from: range.lowerBound, to: range.upperBound)
-        while index < range.upperBound, self[index] == ASCII.tab {
-            index = firstControl(from: index + 1, to: range.upperBound)
-        }
+        let index: Int = firstUnprintable(from: range.lowerBound, to: range.upperBound)
         return index == range.upperBound
+            || firstControl(from: index, to: range.upperBound) == range.upperBound
     }
 
     func string(_ range: Range<Int>) -> String {
@@ -211,33 +245,30 @@ struct LineScanner: Equatable, Sendable {
         case flaw(RequestFlaw)
     }
 
+    /// Where the next line begins; `nil` if a part of it has been scanned.
+    var unscannedLine: Int? { scanned == lineStart ? lineStart : nil }
+
+    /// Goes on behind lines that were read otherwise, if `end` is ahead.
+    mutating func skip(to end: Int) { if end > scanned { (lineStart, scanned) = (end, end) } }
+
     /// The next line of `bytes`, which must begin with the same byte at each call.
     @inline(__always)
     mutating func next(in bytes: borrowing Span<UInt8>, limit: Int, isLenient: Bool = false)
         -> Found
     {
-        let stop = min(bytes.count, lineStart + limit + 1)
-        var index = scanned
-        while index < stop {
-            index = bytes.firstControl(from: index, to: stop)
-            guard index < stop else { break }
-            let byte = bytes[index]
-            if byte == ASCII.tab {
-                index += 1
-                continue
-            }
-            if byte == ASCII.carriageReturn {
-                guard index &+ 1 < bytes.count else { break }
-                guard bytes[index &+ 1] == ASCII.lineFeed else { return .flaw(.bareCarriageReturn) }
-            } else if byte != ASCII.lineFeed || !isLenient {
-                return .flaw(byte == ASCII.lineFeed ? .bareLineFeed : .controlCharacter)
-            }
-            let line = lineStart..<index
-            lineStart = index &+ (byte == ASCII.lineFeed ? 1 : 2)
-            scanned = lineStart
-            return .line(line)
+        let stop: Int = min(bytes.count, lineStart + limit + 1)
+        let index: Int = max(scanned, bytes.firstControl(from: scanned, to: stop))
+        let isCarriageReturn: Bool = index < stop && bytes[index] == ASCII.carriageReturn
+        guard index < stop, !isCarriageReturn || index &+ 1 < bytes.count else {
+            scanned = index
+            return index &- lineStart > limit ? .tooLong : .more
         }
-        scanned = index
-        return index - lineStart > limit ? .tooLong : .more
+        let end: Int = isCarriageReturn ? index &+ 1 : index
+        guard bytes[end] == ASCII.lineFeed else {
+            return .flaw(isCarriageReturn ? .bareCarriageReturn : .controlCharacter)
+        }
+        guard isCarriageReturn || isLenient else { return .flaw(.bareLineFeed) }
+        defer { (lineStart, scanned) = (end &+ 1, end &+ 1) }
+        return .line(Range(uncheckedBounds: (lineStart, index)))
     }
 }

@@ -31,14 +31,14 @@ package struct FieldBlock {
     }
 
     private let limits: HeadLimits
-    private var storage: [UInt8] = []
+    private var fields = HeaderFields()
     private var section = FieldSection()
-    // Ranges of `storage`.
+    // Ranges of the storage of `fields`.
     private var method: Range<Int> = 0..<0
     private var path: Range<Int> = 0..<0
     private var authority: Range<Int>?
     /// A browser sends each cookie by itself, where HTTP/1.1 has one line for all.
-    private var cookies: [Range<Int>] = []
+    private var cookies: [UInt8] = []
     private var count: Int = 0
     /// Bytes of all names and values.
     private var size: Int = 0
@@ -47,6 +47,14 @@ package struct FieldBlock {
     private var fault: HTTPFault?
 
     package init(within limits: HeadLimits) { self.limits = limits }
+
+    /// Forgets the block, and keeps the memory of its cookies for the next one.
+    package mutating func reset() {
+        var spare: [UInt8] = exchange(&cookies, with: [])
+        spare.removeAll(keepingCapacity: spare.capacity <= 1_024)
+        self = FieldBlock(within: limits)
+        cookies = spare
+    }
 
     /// Adds a field; returns false if the block is too far beyond the limits for a response.
     ///
@@ -65,9 +73,10 @@ package struct FieldBlock {
         if count > limits.fields { fail(.refused(.tooManyFields(limit: limits.fields))) }
         if size > room { fail(.refused(.fieldsTooLarge(limit: limits.fieldBytes))) }
         guard case .none = failure else { return count <= 2 * limits.fields && size <= 2 * room }
-        if storage.isEmpty { storage.reserveCapacity(960) }
+        if fields.storage.isEmpty { fields.reserve(768, fields: FieldSection.usualCount) }
         if isCookie {
-            if !value.isEmpty { cookies.append(store(value)) }
+            if continuesLine, !value.isEmpty { cookies.append("; ") }
+            cookies.append(contentsOf: value)
         } else if isCalled(":authority") || isCalled("host") {
             add(authority: value)
         } else if !isPseudo {
@@ -90,99 +99,79 @@ package struct FieldBlock {
     }
 
     private mutating func store(_ value: Bytes) -> Range<Int> {
-        // libnghttp2 refuses these too; the text of the head must not depend on that.
-        if !value.span.isFieldValue(value.indices) { fail(.malformed) }
-        storage.append(contentsOf: value)
-        return storage.count - value.count..<storage.count
+        fields.edit(bytes: value.count, fields: 0) { $0.write { $0.put(bytes: value) } }
     }
 
     /// A request must not be routed by one host, and reach the application with another.
     private mutating func add(authority value: Bytes) {
         if let authority {
-            let isSame: Bool = storage[authority].elementsEqual(value) {
+            let isSame: Bool = fields.storage[authority].elementsEqual(value) {
                 ASCII.lowercased($0) == ASCII.lowercased($1)
             }
             return isSame ? () : fail(.malformed)
         }
-        ("host" as StaticString).withUTF8Buffer { add(line: $0, value) }
-        authority = storage.count - value.count..<storage.count
+        add("host", value)
+        authority = fields.summary.byteCount - value.count..<fields.summary.byteCount
     }
 
+    /// libnghttp2 refuses malformed fields too; the text of the head must not depend on that.
     private mutating func add(line name: Bytes, _ value: Bytes) {
-        let start: Int = storage.count + 2
-        storage.append(line: name, value)
-        let line: Range<Int> = start..<storage.count
-        guard storage.span.isFieldValue(line),
-            name.span.first(ASCII.colon, from: 0, to: name.count) == name.count
-        else { return fail(.malformed) }
-        parse(line, nameLength: name.count)
+        do throws(HTTPFault) {
+            let isField: Bool = try fields.edit(bytes: name.count &+ value.count &+ 4, fields: 1) {
+                editor throws(HTTPFault) in
+                let line: Range<Int> = editor.write(line: name, value)
+                return try section.add(line, nameLength: name.count, by: &editor, limits)
+            }
+            if !isField { fail(.malformed) }
+        } catch {
+            fault = fault ?? error
+        }
     }
 
-    /// Checks a line of `storage` as HTTP/1.1 does.
-    private mutating func parse(_ line: Range<Int>, nameLength: Int) {
-        guard case .none = fault else { return }
-        do throws(HTTPFault) {
-            try section.add(line, nameLength: nameLength, in: storage, limits)
-        } catch {
-            fault = error
-        }
+    private mutating func add(_ name: StaticString, _ value: Bytes) {
+        add(line: Bytes(start: name.utf8Start, count: name.utf8CodeUnitCount), value)
     }
 
     /// Makes the head, once; a request has a body unless its stream has ended with this block.
-    package mutating func head(hasBody: Bool) throws(Failure)
-        -> RequestHead
-    {
+    package mutating func head(hasBody: Bool) throws(Failure) -> RequestHead {
         if let failure { throw failure }
-        guard !storage.span.holds("CONNECT", at: method) else {
+        // RFC 9113 §8.2.3
+        if case let all = cookies, !all.isEmpty {
+            all.withUnsafeBufferPointer { add("cookie", $0) }
+        }
+        if hasBody, section.facts.framing.length == nil {
+            ("chunked" as StaticString).withUTF8Buffer { add("transfer-encoding", $0) }
+        }
+        let line: Range<Int> = writeRequestLine()
+        let text: Span<UInt8> = fields.storage.span
+        guard case .none = failure, text.isFieldValue(line) else { throw .malformed }
+        guard !text.holds("CONNECT", at: method) else {
             throw .refused(.badRequest(.authorityForm))
         }
-        let isPath: Bool = !path.isEmpty && storage[path.lowerBound] == UInt8(ascii: "/")
-        guard authority != nil, isPath || storage.span.holds("*", at: path) else {
-            throw .malformed
-        }
-        // RFC 9113 §8.2.3
-        if !cookies.isEmpty { parse(join("cookie: ", cookies, by: "; "), nameLength: 6) }
-        if hasBody, section.facts.framing.length == nil {
-            parse(join("transfer-encoding: chunked", []), nameLength: 17)
-        }
-        let line: Range<Int> = join("", [method, path], by: " ", " HTTP/1.1")
+        let isPath: Bool = !path.isEmpty && text[path.lowerBound] == UInt8(ascii: "/")
+        guard authority != nil, isPath || text.holds("*", at: path) else { throw .malformed }
         do throws(HTTPFault) {
             guard line.count <= limits.firstLineBytes else {
                 throw .uriTooLong(limit: limits.firstLineBytes)
             }
-            let parsed = try RequestLine(storage.span, line, limits)
+            let parsed = try RequestLine(text, line, limits)
             if let fault { throw fault }
-            return try RequestHead(
-                HeaderFields(section, in: storage),
-                line: parsed,
-                facts: section.facts
-            )
+            return try RequestHead(fields, line: parsed, facts: section.facts)
         } catch {
             throw .refused(error)
         }
     }
 
-    /// Adds a line that is made of earlier parts of `storage`, and returns its range.
-    private mutating func join(
-        _ start: StaticString,
-        _ parts: [Range<Int>],
-        by joint: StaticString = "",
-        _ end: StaticString = ""
-    ) -> Range<Int> {
-        let first: Int = storage.count + 2
-        let capacity: Int = parts.reduce(48) { $0 + $1.count + 2 }
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: capacity) { buffer in
-            var text = ShortText(buffer: buffer)
-            text.put("\r\n")
-            text.put(start)
-            for index in parts.indices {
-                if index > 0 { text.put(joint) }
-                text.put(storage.span, parts[index])
+    private mutating func writeRequestLine() -> Range<Int> {
+        fields.edit(bytes: method.count + path.count + 10, fields: 0) { [method, path] editor in
+            let earlier: Bytes = editor.text
+            return editor.write { line in
+                line.put(earlier.span, method)
+                line.put(" ")
+                line.put(earlier.span, path)
+                line.put(" HTTP/1.1")
             }
-            text.put(end)
-            storage.append(contentsOf: text.written)
         }
-        return first..<storage.count
     }
 
     /// What the block says of its request so far, however malformed.
@@ -191,18 +180,20 @@ package struct FieldBlock {
             bytes.isEmpty ? nil : String(decoding: bytes, as: UTF8.self)
         }
         return RequestSummary(
-            method: text(storage[method]),
-            host: text(storage[authority ?? 0..<0]),
-            path: text(storage[path].prefix { $0 != UInt8(ascii: "?") })
+            method: text(fields.storage[method]),
+            host: text(fields.storage[authority ?? 0..<0]),
+            path: text(fields.storage[path].prefix { $0 != UInt8(ascii: "?") })
         )
     }
 
     /// Makes trailers of the block; `nil` if they are malformed or beyond the limits.
     package var trailers: HeaderFields? {
         // HTTP/1.0 needs no host, and allows no transfer coding.
-        guard failure == nil, fault == nil, (try? section.facts.bodyLength(.http10)) != nil else {
+        guard failure == nil, fault == nil, cookies.span.isFieldValue(cookies.indices),
+            (try? section.facts.bodyLength(.http10)) != nil
+        else {
             return nil
         }
-        return HeaderFields(section, in: storage)
+        return fields
     }
 }

@@ -3,8 +3,33 @@
 /// What the name of a field means: its token and its roles.
 struct FieldName: Hashable, Sendable {
     private struct Listed: Sendable {
+        var key = Key()
         var text: StaticString = ""
         var name = FieldName()
+    }
+
+    /// The first and the last eight bytes of a name in lower case, which tell most names apart.
+    private struct Key: Equatable, Sendable {
+        private var first: UInt64 = 0
+        private var last: UInt64 = 0
+        private(set) var length: Int = 0
+
+        init() {}
+
+        /// The name must have no control character, which this would take for a digit or a hyphen.
+        @inline(__always)
+        init(_ bytes: borrowing Span<UInt8>, _ name: Range<Int>) {
+            let lower: UInt64 = 0x2020_2020_2020_2020
+            length = name.upperBound &- name.lowerBound
+            first = bytes.word(at: name.lowerBound) | lower
+            if length < 8 {
+                first &= 1 &<< UInt64(truncatingIfNeeded: length &* 8) &- 1
+            } else {
+                last = bytes.word(at: name.upperBound &- 8) | lower
+            }
+        }
+
+        var slot: UInt8 { UInt8(((first &+ last &* 3) &* 0x9E37_79B9_7F4A_7C15) >> 56) }
     }
 
     private(set) var token: FieldToken = .other
@@ -20,9 +45,12 @@ struct FieldName: Hashable, Sendable {
         var table = InlineArray<256, Listed>(repeating: Listed())
         func add(_ text: StaticString, _ token: FieldToken, _ roles: FieldRoles) {
             text.withUTF8Buffer { bytes in
-                let slot: Int = slot(of: bytes.span) { table[$0].text }
+                let key = Key(bytes.span, bytes.indices)
+                var next: UInt8 = key.slot
+                while ![Key(), key].contains(table[Int(next)].key) { next &+= 1 }
+                let slot = Int(next)
                 if token != .other { table[slot].name.token = token }
-                table[slot].text = text
+                (table[slot].key, table[slot].text) = (key, text)
                 table[slot].name.roles |= roles | rolesOfPrefix(bytes.span)
             }
         }
@@ -33,7 +61,7 @@ struct FieldName: Hashable, Sendable {
         return table
     }()
 
-    /// One for each bit of `HeaderFields.tokens`.
+    /// One for each bit of `HeaderFields.Summary.tokens`.
     private static let ofTokens = InlineArray<64, FieldName> { number in
         (FieldToken(rawValue: UInt8(number)) ?? .other).name.withUTF8Buffer { FieldName($0.span) }
     }
@@ -56,15 +84,30 @@ struct FieldName: Hashable, Sendable {
             roles = .invalid
             return
         }
-        self = (isAlias ? nil : FieldName(listed: name)) ?? FieldName(unlisted: name, isAlias)
+        self =
+            (isAlias ? nil : FieldName(listed: name.indices, in: name))
+            ?? FieldName(unlisted: name, isAlias)
     }
 
+    /// The name must have no control character but the tab.
     @inline(__always)
-    init?(listed name: borrowing Span<UInt8>) {
-        guard name.count >= 2 else { return nil }
-        let slot: Int = Self.slot(of: name) { Self.table[$0].text }
-        guard Self.table[slot].text.utf8CodeUnitCount > 0 else { return nil }
-        self = Self.table[slot].name
+    init?(listed name: Range<Int>, in bytes: borrowing Span<UInt8>) {
+        let key = Key(bytes, name)
+        var slot: UInt8 = key.slot
+        while case let listed = Self.table[Int(slot)], listed.key.length > 0 {
+            if listed.key == key, key.length <= 16 || Self.isSlot(slot, of: bytes.extracting(name))
+            {
+                self = listed.name
+                return
+            }
+            slot &+= 1
+        }
+        return nil
+    }
+
+    @inline(never)
+    private static func isSlot(_ slot: UInt8, of name: borrowing Span<UInt8>) -> Bool {
+        name.holdsIgnoringCase(table[Int(slot)].text, at: name.indices)
     }
 
     /// `name` must be a token.
@@ -108,19 +151,5 @@ struct FieldName: Hashable, Sendable {
             if name.holdsIgnoringCase(text, at: 0..<text.utf8CodeUnitCount) { return roles }
         }
         return .none
-    }
-
-    /// The slot of a name of at least two bytes, or else the free one that it would get.
-    @inline(__always)
-    private static func slot(of name: borrowing Span<UInt8>, _ text: (Int) -> StaticString) -> Int {
-        var slot: UInt8 =
-            UInt8(truncatingIfNeeded: name.count) &* 31 &+ (name[0] | 0x20) &* 7
-            &+ (name[name.count &- 1] | 0x20)
-        while case let text = text(Int(slot)), text.utf8CodeUnitCount > 0,
-            !name.holdsIgnoringCase(text, at: name.indices)
-        {
-            slot &+= 1
-        }
-        return Int(slot)
     }
 }

@@ -12,7 +12,7 @@
 ///
 /// Not an `OptionSet`, whose literals take thousands of instructions in another target.
 @usableFromInline
-package struct FieldRoles: Hashable, Sendable {
+package struct FieldRoles: BitwiseCopyable, Hashable, Sendable {
     @usableFromInline let bits: UInt32
 
     @inlinable init(_ bits: UInt32) { self.bits = bits }
@@ -64,6 +64,8 @@ package struct FieldRoles: Hashable, Sendable {
     @inlinable package static func |= (one: inout Self, other: Self) { one = one | other }
 
     @inlinable package func meets(_ other: Self) -> Bool { bits & other.bits != 0 }
+
+    func without(_ other: Self) -> Self { Self(bits & ~other.bits) }
 
     /// All names with a role; one that ends with a hyphen stands for all that begin with it.
     static var names: [(FieldRoles, [StaticString])] {

@@ -3,7 +3,7 @@
 /// The name of a field that a proxy looks for, or that most heads have; the parser sets it.
 ///
 /// A search for a token then tests one bit instead of all names.
-package enum FieldToken: UInt8, CaseIterable, Sendable {
+package enum FieldToken: UInt8, BitwiseCopyable, CaseIterable, Sendable {
     /// Any name that has no token.
     case other
     case accept
@@ -112,16 +112,21 @@ extension HeaderFields {
     /// The value of the first such field, in which invalid UTF-8 becomes U+FFFD.
     package subscript(_ token: FieldToken) -> String? { range(of: token).map(string) }
 
-    package func contains(_ token: FieldToken) -> Bool { tokens & token.bit != 0 }
+    package func contains(_ token: FieldToken) -> Bool { summary.tokens & token.bit != 0 }
 
     /// Whether there is such a field, and has none of the roles.
+    @inline(__always)
     func contains(_ token: FieldToken, except roles: FieldRoles) -> Bool {
         contains(token) && !token.roles.meets(roles)
     }
 
-    func count(of token: FieldToken) -> Int {
-        contains(token) ? entries.count { $0.token == token } : 0
+    /// Lends the value of the first such field, if there is one.
+    package func withValue(of token: FieldToken, _ body: (Bytes) -> Void) {
+        guard let range = range(of: token) else { return }
+        storage.withUnsafeBufferPointer { body(Bytes(rebasing: $0[range])) }
     }
+
+    func repeats(_ token: FieldToken) -> Bool { summary.repeatedTokens & token.bit != 0 }
 
     package func values(of token: FieldToken) -> [String] {
         contains(token) ? entries.lazy.filter { $0.token == token }.map { string($0.value) } : []
@@ -152,11 +157,6 @@ extension HeaderFields {
 
     /// The range of the value of the first such field.
     func range(of token: FieldToken) -> Range<Int>? {
-        guard contains(token) else { return nil }
-        let entries: Span<Entry> = entries.span
-        for index in entries.indices where entries[index].token == token {
-            return entries[index].value
-        }
-        return nil
+        contains(token) ? entries.first { $0.token == token }?.value : nil
     }
 }

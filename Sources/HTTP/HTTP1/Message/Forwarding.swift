@@ -8,20 +8,23 @@
 extension ClientRequest {
     /// Leaves out what concerns the last connection (RFC 9110 §7.6.1), and reduces `TE` to
     /// `trailers`.
-    package mutating func dropHopByHop() {
+    package func dropHopByHop() {
         let takesTrailers: Bool = contains(.te) && (received.takesTrailers || added.takesTrailers)
         if (received.roles | added.roles).meets(.namesFields), contains(.connection) {
             fields.removeNamedByConnection()
         }
         drop(.hopByHop)
-        if takesTrailers { added.append(.te, "trailers") }
+        if takesTrailers { add(.te, "trailers") }
     }
+
+    /// Whether the filters would leave nothing out, for a sender that may be a proxy.
+    package var isFiltered: Bool { !mayHave(.hopByHop | .forged | .ofPaths | .alias) }
 
     /// Leaves out what the sender may not say.
     ///
     /// - `isFromProxy`: whether it may say who its own client is.
     /// - `mayChangePath`: whether it may have the application serve another path than the target's.
-    package mutating func dropForgeries(isFromProxy: Bool, mayChangePath: Bool) {
+    package func dropForgeries(isFromProxy: Bool, mayChangePath: Bool) {
         drop(.forged | (isFromProxy ? .none : .ofProxies) | (mayChangePath ? .none : .ofPaths))
         // An alias would add to, or replace, a value that a proxy has set.
         if (received.roles | added.roles).meets(.alias) { fields.removeAliasesOfPresentNames() }
@@ -30,7 +33,7 @@ extension ClientRequest {
 
 extension ResponseHead {
     /// Leaves out what concerns the last connection (RFC 9110 §7.6.1).
-    package mutating func dropHopByHop() {
+    package func dropHopByHop() {
         if received.roles.meets(.namesFields) { fields.removeNamedByConnection() }
         drop(.hopByHop)
     }

@@ -14,18 +14,23 @@ struct FramingFacts: Equatable, Sendable {
     private var staysOpen = false
 
     /// - `isLenient`: see `HTTPLimits.isLenient`.
-    mutating func add(_ line: FieldLine, _ bytes: borrowing Span<UInt8>, isLenient: Bool = false)
+    mutating func add(
+        _ token: FieldToken,
+        _ value: Range<Int>,
+        _ bytes: borrowing Span<UInt8>,
+        isLenient: Bool = false
+    )
         throws(HTTPFault)
     {
-        switch line.token {
-        case .connection: addConnection(line.value, bytes)
+        switch token {
+        case .connection: addConnection(value, bytes)
         case .contentLength:
             guard length == nil || isLenient else { throw .badRequest(.lengthRepeated) }
-            let stated: Int = try Self.length(bytes, line.value)
+            let stated: Int = try Self.length(bytes, value)
             guard length ?? stated == stated else { throw .badRequest(.lengthRepeated) }
             length = stated
         case .transferEncoding:
-            try addCodings(line.value, bytes)
+            try addCodings(value, bytes)
         default:
             break
         }
@@ -56,6 +61,7 @@ struct FramingFacts: Equatable, Sendable {
     }
 
     private mutating func addConnection(_ value: Range<Int>, _ bytes: borrowing Span<UInt8>) {
+        guard !bytes.holdsIgnoringCase("keep-alive", at: value) else { return staysOpen = true }
         var start = value.lowerBound
         while let option = bytes.nextListElement(from: &start, to: value.upperBound) {
             if bytes.holdsIgnoringCase("close", at: option) { closes = true }
@@ -102,20 +108,22 @@ struct RequestFacts: Equatable, Sendable {
     private(set) var expectsContinue = false
     private var expectsOther = false
 
-    mutating func add(_ line: FieldLine, _ bytes: borrowing Span<UInt8>) throws(HTTPFault) {
-        switch line.token {
+    mutating func add(_ token: FieldToken, _ value: Range<Int>, _ bytes: borrowing Span<UInt8>)
+        throws(HTTPFault)
+    {
+        switch token {
         case .host:
             guard !hasHost else { throw .badRequest(.hostRepeated) }
-            guard HostSyntax.isValid(bytes, line.value) else { throw .badRequest(.hostInvalid) }
+            guard HostSyntax.isValid(bytes, value) else { throw .badRequest(.hostInvalid) }
             hasHost = true
         case .expect:
-            if bytes.holdsIgnoringCase("100-continue", at: line.value) {
+            if bytes.holdsIgnoringCase("100-continue", at: value) {
                 expectsContinue = true
             } else {
                 expectsOther = true
             }
         default:
-            try framing.add(line, bytes)
+            try framing.add(token, value, bytes)
         }
     }
 

@@ -2,102 +2,11 @@
 
 import TextForms
 
-/// An ordered list of fields, whose names are compared without case (RFC 9110 §5).
-///
-/// One array holds all bytes, and another the ranges of names and values: a head takes two
-/// allocations, however many fields it has. Strings are created on access.
-package struct HeaderFields: Sendable {
-    /// The ranges of one field in `storage`.
-    struct Entry: Hashable, Sendable {
-        private var nameStart: UInt32
-        private var nameCount: UInt32
-        private var valueStart: UInt32
-        private var valueCount: UInt32
-        let roles: FieldRoles
-        let token: FieldToken
-        /// Whether the value is known to have no control character but the tab.
-        let isClean: Bool
-        /// Whether the storage has the field as it is written, after a line end.
-        let isLine: Bool
-
-        @inline(__always)
-        init(_ field: FieldLine, isClean: Bool, isLine: Bool, value text: borrowing Span<UInt8>) {
-            let (name, value): (Range<Int>, Range<Int>) = (field.name, field.value)
-            nameStart = UInt32(truncatingIfNeeded: name.lowerBound)
-            nameCount = UInt32(truncatingIfNeeded: name.upperBound &- name.lowerBound)
-            valueStart = UInt32(value.lowerBound)
-            valueCount = UInt32(truncatingIfNeeded: value.upperBound &- value.lowerBound)
-            token = field.token
-            let namesFields: Bool =
-                token == .connection && !text.holdsIgnoringCase("keep-alive", at: text.indices)
-                && !text.holdsIgnoringCase("close", at: text.indices)
-            roles = namesFields ? field.meaning.roles | .namesFields : field.meaning.roles
-            self.isClean = isClean
-            self.isLine = isLine && isClean
-        }
-
-        /// Looks at a name and a value that lie in `bytes`.
-        init(
-            name: Range<Int>,
-            value: Range<Int>,
-            in bytes: borrowing Span<UInt8>
-        ) {
-            let field = FieldLine(
-                name: name,
-                value: value,
-                meaning: FieldName(bytes.extracting(name))
-            )
-            self.init(
-                field,
-                isClean: bytes.isFieldValue(value),
-                isLine: false,
-                value: bytes.extracting(value)
-            )
-        }
-
-        var nameLength: Int { Int(nameCount) }
-
-        var name: Range<Int> {
-            Range(uncheckedBounds: (Int(nameStart), Int(nameStart) &+ Int(nameCount)))
-        }
-
-        var value: Range<Int> {
-            Range(uncheckedBounds: (Int(valueStart), Int(valueStart) &+ Int(valueCount)))
-        }
-    }
-
-    /// The bytes of all names and values, possibly with other bytes between them.
-    private(set) var storage: [UInt8]
-    private(set) var entries: [Entry]
-    /// The `FieldToken.bit` of each entry.
-    private(set) var tokens: UInt64 = 0
-    /// The roles of all entries together.
-    private(set) var roles: FieldRoles = .none
-
-    package init() {
-        storage = []
-        entries = []
-    }
-
-    /// Takes the fields of a parsed head.
-    init(_ section: consuming FieldSection, in storage: consuming [UInt8]) {
-        (tokens, roles) = (section.tokens, section.roles)
-        self.storage = storage
-        entries = section.entries
-    }
-
-    init(storage: [UInt8], entries: [Entry]) {
-        self.storage = storage
-        self.entries = entries
-        noteTokens()
-    }
-
-    private mutating func noteTokens() {
-        (tokens, roles) = entries.reduce((0, .none)) { ($0.0 | $1.token.bit, $0.1 | $1.roles) }
-    }
-
-    package var count: Int { entries.count }
-    package var isEmpty: Bool { entries.isEmpty }
+/// Searches and changes fields by their name.
+extension HeaderFields {
+    package var count: Int { summary.count }
+    package var isEmpty: Bool { count == 0 }
+    var roles: FieldRoles { summary.roles }
 
     /// The value of the first field called `name`, in which invalid UTF-8 becomes U+FFFD.
     package subscript(_ name: String) -> String? {
@@ -114,15 +23,7 @@ package struct HeaderFields: Sendable {
     /// Compares lengths first, because most searches find nothing.
     private func index(of name: String) -> Int? {
         let length: Int = name.utf8.count
-        let entries: Span<Entry> = entries.span
-        var index: Int = 0
-        while index < entries.count {
-            if entries[unchecked: index].nameLength == length, has(entries[index], name) {
-                return index
-            }
-            index &+= 1
-        }
-        return nil
+        return entries.firstIndex { $0.nameLength == length && has($0, name) }
     }
 
     package mutating func append(_ token: FieldToken, _ value: String) {
@@ -147,21 +48,12 @@ package struct HeaderFields: Sendable {
         name.withUTF8 { name in value.withUTF8 { append(nameBytes: name, valueBytes: $0) } }
     }
 
-    /// Makes room for fields with `count` bytes, so that they are appended without further copies.
-    package mutating func reserve(_ count: Int) {
-        storage.reserveCapacity(storage.count + count)
-        entries.reserveCapacity(entries.count + 8)
-    }
-
     /// Copies the fields of `other`.
     mutating func append(contentsOf other: HeaderFields) {
-        other.storage.withUnsafeBufferPointer { bytes in
-            for entry in other.entries {
-                append(
-                    nameBytes: UnsafeBufferPointer(rebasing: bytes[entry.name]),
-                    valueBytes: UnsafeBufferPointer(rebasing: bytes[entry.value])
-                )
-            }
+        let count: Int = other.summary.byteCount
+        edit(bytes: count, fields: other.count) { editor in
+            let start: Int = editor.write { $0.put(other.storage.span, 0..<count) }.lowerBound
+            for entry in other.entries { editor.add(entry.moved(by: start)) }
         }
     }
 
@@ -182,35 +74,36 @@ package struct HeaderFields: Sendable {
         append(FieldName(nameBytes.span), nameBytes, valueBytes)
     }
 
-    @inline(__always)
     private mutating func append(_ meaning: FieldName, _ name: Bytes, _ value: Bytes) {
-        let start: Int = storage.count + 2
-        storage.append(line: name, value)
-        let colon: Int = start + name.count
-        let field = FieldLine(
-            name: start..<colon,
-            value: colon + 2..<storage.count,
-            meaning: meaning
-        )
-        let isClean: Bool = value.span.isFieldValue(value.indices)
-        let entry = Entry(field, isClean: isClean, isLine: true, value: value.span)
-        entries.append(entry)
-        tokens |= entry.token.bit
-        roles |= entry.roles
+        edit(bytes: name.count &+ value.count &+ 4, fields: 1) { editor in
+            let line: Range<Int> = editor.write(line: name, value)
+            let colon: Int = line.lowerBound &+ name.count
+            let field = FieldLine(
+                name: line.lowerBound..<colon,
+                value: colon &+ 2..<line.upperBound,
+                meaning: meaning
+            )
+            let text: Bytes = editor.text
+            let isClean: Bool = text.span.isFieldValue(field.value)
+            editor.add(Entry(field, isClean: isClean, isLine: true, in: text.span))
+        }
     }
 
     /// Replaces the first field called `name`, and removes the others.
     package mutating func set(_ name: String, _ value: String) {
-        guard let first = entries.firstIndex(where: { has($0, name) }) else {
-            return append(name, value)
-        }
+        let first: Int? = index(of: name)
         append(name, value)
-        let new = entries.removeLast()
-        entries[first] = new
-        var index = entries.count - 1
-        while index > first {
-            if has(entries[index], name) { entries.remove(at: index) }
-            index -= 1
+        guard let first, let new = entries.last else { return }
+        replaceEntries(
+            with: entries[..<first] + [new] + entries[first...].filter { !has($0, name) }
+        )
+    }
+
+    /// `kept` must not be more than there are.
+    private mutating func replaceEntries(with kept: [Entry]) {
+        edit(bytes: 0, fields: 0) { editor in
+            editor.removeEntries()
+            for entry in kept { editor.add(entry) }
         }
     }
 
@@ -219,18 +112,18 @@ package struct HeaderFields: Sendable {
         removeEntries { $0.has($1, name) }
     }
 
-    /// The fields that have none of the roles; they share the bytes of these.
+    /// The fields that have none of the roles.
     package func without(_ unwanted: FieldRoles) -> HeaderFields {
         guard roles.meets(unwanted) else { return self }
-        return HeaderFields(storage: storage, entries: entries.filter { !$0.roles.meets(unwanted) })
+        var kept: HeaderFields = self
+        kept.removeEntries { $1.roles.meets(unwanted) }
+        return kept
     }
 
     /// Removes the entries that meet the condition, and copies nothing if there are none.
-    @inline(__always)
     mutating func removeEntries(where isUnwanted: (Self, Entry) -> Bool) {
         guard entries.contains(where: { isUnwanted(self, $0) }) else { return }
-        entries = entries.filter { !isUnwanted(self, $0) }
-        noteTokens()
+        replaceEntries(with: entries.filter { !isUnwanted(self, $0) })
     }
 
     /// Replaces the values of the fields called by one of `names`.
@@ -245,22 +138,23 @@ package struct HeaderFields: Sendable {
         _ names: [String],
         _ change: (_ name: Int, _ value: String) -> String
     ) {
-        for index in entries.indices {
-            let entry = entries[index]
+        var changed: [Entry] = []
+        for index in 0..<count {
+            let entry: Entry = entries[index]
             guard let name = names.firstIndex(where: { has(entry, $0) }) else { continue }
             let old = latin1(entry.value)
             let new = change(name, old)
             guard new != old else { continue }
-            let start = storage.count
-            for scalar in new.unicodeScalars {
-                if let byte = UInt8(exactly: scalar.value) {
-                    storage.append(byte)
-                } else {
-                    storage.append(contentsOf: scalar.utf8)
-                }
+            let bytes: [UInt8] = new.unicodeScalars.flatMap { scalar in
+                UInt8(exactly: scalar.value).map { [$0] } ?? Array(scalar.utf8)
             }
-            entries[index] = Entry(name: entry.name, value: start..<storage.count, in: storage.span)
+            let value: Range<Int> = edit(bytes: bytes.count, fields: 0) { editor in
+                editor.write { $0.put(bytes.span, bytes.indices) }
+            }
+            if changed.isEmpty { changed = Array(entries) }
+            changed[index] = Entry(name: entry.name, value: value, in: storage.span)
         }
+        if !changed.isEmpty { replaceEntries(with: changed) }
     }
 
     private func latin1(_ range: Range<Int>) -> String {
@@ -310,8 +204,8 @@ extension HeaderFields: Equatable {
 extension HeaderFields: ExpressibleByDictionaryLiteral {
     package init(dictionaryLiteral elements: (String, String)...) {
         self.init()
-        entries.reserveCapacity(elements.count + 1)
-        storage.reserveCapacity(elements.reduce(32) { $0 + 4 + $1.0.utf8.count + $1.1.utf8.count })
+        let count: Int = elements.reduce(32) { $0 + 4 + $1.0.utf8.count + $1.1.utf8.count }
+        reserve(count, fields: elements.count + 1)
         for (name, value) in elements { append(name, value) }
     }
 }

@@ -13,7 +13,7 @@ package final class RequestHead: Sendable {
     package let keepsAlive: Bool
     /// Whether the client waits for 100 Continue before it sends the body.
     package let expectsContinue: Bool
-    private let target: RequestTarget
+    let target: RequestTarget
 
     init(
         _ received: consuming HeaderFields,
@@ -45,6 +45,12 @@ package final class RequestHead: Sendable {
             ? "/?" + text(query) : text(target.path.lowerBound..<query.upperBound)
     }
 
+    /// Where `fields` have `pathAndQuery`; `nil` unless it has come just so.
+    var plainTarget: Range<Int>? {
+        guard !target.path.isEmpty, !target.isLoose else { return nil }
+        return target.path.lowerBound..<(target.query ?? target.path).upperBound
+    }
+
     /// A part of the target, with the bytes above ASCII percent-encoded; curl sends them as typed.
     private func text(_ range: Range<Int>) -> String {
         guard target.isLoose else { return fields.string(range) }
@@ -58,7 +64,7 @@ package final class RequestHead: Sendable {
     package var hasLooseTarget: Bool { target.isLoose }
 
     /// The length of the head as it was sent; `nil` if `fields` differ from it.
-    package var byteCount: Int? { target.authority == nil ? fields.storage.count : nil }
+    package var byteCount: Int? { target.authority == nil ? fields.summary.byteCount : nil }
 
     /// Whether `bytes` begin with this head.
     ///
@@ -111,6 +117,7 @@ struct HeadParser: Equatable, Sendable {
     private var scanner = LineScanner()
     private var line: RequestLine?
     private var section = FieldSection()
+    private var fields = HeaderFields()
 
     enum Progress {
         case more
@@ -124,17 +131,21 @@ struct HeadParser: Equatable, Sendable {
     /// Continues to parse; `bytes` must begin with the head at each call.
     mutating func advance(
         _ bytes: borrowing Span<UInt8>,
-        _ limits: HTTPLimits
+        _ limits: HeadLimits
     ) throws(HTTPFault) -> Progress {
-        let limits = HeadLimits(limits)
         if case .none = line { line = try readFirstLine(bytes, limits) }
-        guard let line, try section.read(bytes, with: &scanner, limits) else { return .more }
-        let (count, facts): (Int, RequestFacts) = (scanner.lineStart, section.facts)
-        let fields = HeaderFields(
-            exchange(&section, with: FieldSection()),
-            in: Array(bytes.extracting(first: count))
+        guard let line else { return .more }
+        // Most requests come whole, and alone.
+        if fields.isEmpty {
+            fields.reserve(min(bytes.count, 1_024), fields: FieldSection.usualCount)
+        }
+        guard try section.read(bytes, with: &scanner, into: &fields, limits) else { return .more }
+        let head = try RequestHead(
+            exchange(&fields, with: HeaderFields()),
+            line: line,
+            facts: section.facts
         )
-        return .complete(try RequestHead(fields, line: line, facts: facts), count)
+        return .complete(head, scanner.lineStart)
     }
 
     private mutating func readFirstLine(_ bytes: borrowing Span<UInt8>, _ limits: HeadLimits)
@@ -241,12 +252,12 @@ struct RequestTarget: Equatable, Sendable {
         }
         let pathEnd: Int = bytes.first(UInt8(ascii: "?"), from: pathStart, to: range.upperBound)
         let path = pathStart..<pathEnd
-        var isLoose: Bool = try Self.isLoose(bytes, path, ASCII.isPath)
+        var isLoose: Bool = try Self.isLoose(bytes, path, ASCII.path)
         var query: Range<Int>?
         if pathEnd < range.upperBound {
             query = pathEnd + 1..<range.upperBound
             isLoose =
-                try Self.isLoose(bytes, pathEnd + 1..<range.upperBound, ASCII.isQuery) || isLoose
+                try Self.isLoose(bytes, pathEnd + 1..<range.upperBound, ASCII.query) || isLoose
         }
         // For OPTIONS, the absolute form without path and query means the asterisk (§3.2.4).
         let isWhole = path.isEmpty && query == nil && method == .options
@@ -291,23 +302,26 @@ struct RequestTarget: Equatable, Sendable {
     private static func isLoose(
         _ bytes: borrowing Span<UInt8>,
         _ range: Range<Int>,
-        _ isAllowed: (UInt8) -> Bool
+        _ allowed: CharacterTable
     ) throws(HTTPFault) -> Bool {
         var isLoose: Bool = false
-        var index = range.lowerBound
-        while index < range.upperBound {
+        let bytes: Span<UInt8> = bytes.extracting(range)
+        for index in bytes.first(
+            notIn: allowed.withoutPercent,
+            from: 0,
+            to: bytes.count
+        )..<bytes.count {
             let byte = bytes[index]
-            if !isAllowed(byte) {
+            if !allowed.contains(byte) {
                 guard byte > ASCII.space, byte != ASCII.delete, byte != UInt8(ascii: "#") else {
                     throw .badRequest(.target)
                 }
                 isLoose = true
             } else if byte == UInt8(ascii: "%"), !isLoose {
                 isLoose =
-                    index + 2 >= range.upperBound || ASCII.hexDigit(bytes[index + 1]) == nil
+                    index + 2 >= bytes.count || ASCII.hexDigit(bytes[index + 1]) == nil
                     || ASCII.hexDigit(bytes[index + 2]) == nil
             }
-            index += 1
         }
         return isLoose
     }
@@ -324,7 +338,7 @@ enum HostSyntax {
             guard let close = literalEnd(bytes, range) else { return false }
             index = close
         } else {
-            while index < range.upperBound, ASCII.hostName.contains(bytes[index]) { index += 1 }
+            index = bytes.first(notIn: ASCII.hostName, from: first, to: range.upperBound)
             guard index > first else { return false }
         }
         guard index < range.upperBound else { return true }
@@ -369,7 +383,11 @@ extension RequestHead {
     {
         var parser = HeadParser()
         // A target with a line end would make two requests.
-        guard case .complete(let head, bytes.count) = try parser.advance(bytes.span, limits)
+        guard
+            case .complete(let head, bytes.count) = try parser.advance(
+                bytes.span,
+                HeadLimits(limits)
+            )
         else { throw .badRequest(.requestLine) }
         return head
     }

@@ -1,19 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The status and the fields of one response, from an application or in a member's frame.
+/// The status and the fields of one response: of this node, an application, or a member's frame.
 ///
-/// The fields stay as the parser has left them; a filter only adds roles to `dropped`.
-package struct ResponseHead: Sendable {
-    package var status: HTTPStatus
-    package private(set) var received: HeaderFields
-    package private(set) var dropped: FieldRoles = .none
+/// The fields stay as the parser has left them; a filter only adds roles to `dropped`. The same
+/// object passes from the transport to the client, and whoever passes it on lets go of it.
+package final class ResponseHead {
+    package private(set) var status: HTTPStatus
+    fileprivate(set) var received: HeaderFields
+    private(set) var dropped: FieldRoles = .none
     /// Bytes of the content, if known; for HEAD, those that GET would get.
     package var length: Int?
+    /// What the server adds; see `ServerResponse`.
+    var requestID: String?
+    var date: HTTPDate?
+    /// Whether the fields' own `Date`, if any, is sent.
+    var keepsDate: Bool = true
 
-    package init(_ status: HTTPStatus, fields: HeaderFields, length: Int? = nil) {
+    package init(_ status: HTTPStatus, fields: consuming HeaderFields, length: Int? = nil) {
         self.status = status
         received = fields
         self.length = length
+    }
+
+    /// Forgets the last response, and keeps its memory for the parser.
+    fileprivate func begin(_ status: HTTPStatus) {
+        (self.status, dropped, length) = (status, .none, nil)
+        (requestID, date) = (nil, nil)
+        received.removeAll()
     }
 
     /// A copy of the fields that are sent, for the rare change of one.
@@ -22,7 +35,7 @@ package struct ResponseHead: Sendable {
         set { (received, dropped) = (newValue, .none) }
     }
 
-    package mutating func drop(_ roles: FieldRoles) { dropped |= roles }
+    package func drop(_ roles: FieldRoles) { dropped |= roles }
 
     /// The value of the first such field.
     package subscript(_ token: FieldToken) -> String? {
@@ -31,7 +44,7 @@ package struct ResponseHead: Sendable {
 }
 
 extension ResponseHead: Equatable {
-    package static func == (a: Self, b: Self) -> Bool {
+    package static func == (a: ResponseHead, b: ResponseHead) -> Bool {
         (a.status, a.fields, a.length) == (b.status, b.fields, b.length)
     }
 }
@@ -43,6 +56,10 @@ struct ResponseFraming {
     /// Whether the connection can be used for another request.
     let keepsAlive: Bool
 
+    static var untilClose: Self { Self(body: nil, keepsAlive: false) }
+}
+
+extension ResponseFraming {
     init(_ line: StatusLine, _ facts: FramingFacts, isToHead: Bool) throws(HTTPFault) {
         let stated: BodyLength? = try facts.bodyLength(line.version)
         let hasContent: Bool = line.status.allowsContent && !isToHead
@@ -90,49 +107,41 @@ struct ResponseParser: Equatable, Sendable {
     private var line: StatusLine?
     private var section = FieldSection()
 
-    enum Progress {
-        case more
-        /// The head and its length in bytes.
-        case complete(ResponseHead, ResponseFraming, Int)
-    }
-
-    /// Continues to parse, and after a head begins anew; `bytes` must begin with the head.
+    /// Continues to parse into `head`, and after a head begins anew; `bytes` must begin with it.
+    ///
+    /// - Returns: `nil` until the head is complete.
     mutating func advance(
         _ bytes: borrowing Span<UInt8>,
+        into head: ResponseHead,
         isToHead: Bool,
-        _ limits: ClientLimits
-    ) throws(ResponseFault) -> Progress {
-        if line == nil { line = try readFirstLine(bytes, limits) }
-        guard let line else { return .more }
+        _ limits: HeadLimits
+    ) throws(ResponseFault) -> (framing: ResponseFraming, byteCount: Int)? {
+        if case .none = line, let first = try readFirstLine(bytes, limits) {
+            line = first
+            head.begin(first.status)
+        }
+        guard let line else { return nil }
         do throws(HTTPFault) {
-            guard try section.read(bytes, with: &scanner, HeadLimits(limits.parsing)) else {
-                return .more
+            guard try section.read(bytes, with: &scanner, into: &head.received, limits) else {
+                return nil
             }
+            defer { self = ResponseParser() }
             let facts: FramingFacts = section.facts.framing
-            let framing = try ResponseFraming(line, facts, isToHead: isToHead)
-            let count: Int = scanner.lineStart
             let hasLength: Bool = line.status.allowsContent || isToHead
-            let head = ResponseHead(
-                line.status,
-                fields: HeaderFields(
-                    exchange(&self, with: ResponseParser()).section,
-                    in: Array(bytes.extracting(first: count))
-                ),
-                length: line.status == .switchingProtocols ? nil : hasLength ? facts.length : 0
-            )
-            return .complete(head, framing, count)
+            head.length = line.status == .switchingProtocols ? nil : hasLength ? facts.length : 0
+            return (try ResponseFraming(line, facts, isToHead: isToHead), scanner.lineStart)
         } catch {
-            throw ResponseFault(error, limits: limits)
+            throw ResponseFault(error)
         }
     }
 
-    private mutating func readFirstLine(_ bytes: borrowing Span<UInt8>, _ limits: ClientLimits)
+    private mutating func readFirstLine(_ bytes: borrowing Span<UInt8>, _ limits: HeadLimits)
         throws(ResponseFault) -> StatusLine?
     {
-        switch scanner.next(in: bytes, limit: max(0, limits.statusLineBytes), isLenient: true) {
+        switch scanner.next(in: bytes, limit: max(0, limits.firstLineBytes), isLenient: true) {
         case .more: return nil
         case .flaw(let flaw): throw .grammar(flaw)
-        case .tooLong: throw .statusLineTooLong(limit: limits.statusLineBytes)
+        case .tooLong: throw .statusLineTooLong(limit: limits.firstLineBytes)
         case .line(let range): return try StatusLine(bytes, range)
         }
     }
@@ -160,13 +169,13 @@ package enum ResponseFault: Error, Hashable, Sendable {
     case unknownTransferCoding
 
     /// Translates a fault of the code that requests and responses share.
-    init(_ fault: HTTPFault, limits: ClientLimits) {
+    init(_ fault: HTTPFault) {
         self =
             switch fault {
             case .badRequest(let flaw): .grammar(flaw)
             case .tooManyFields(let limit): .tooManyFields(limit: limit)
             case .fieldsTooLarge(let limit): .fieldsTooLarge(limit: limit)
-            case .uriTooLong: .statusLineTooLong(limit: limits.statusLineBytes)
+            case .uriTooLong(let limit): .statusLineTooLong(limit: limit)
             case .unknownTransferCoding: .unknownTransferCoding
             case .versionNotSupported: .version
             // These do not occur in responses.

@@ -10,7 +10,7 @@ extension HeaderFields {
     }
 
     /// At least the bytes of the fields as lines.
-    var lineBytes: Int { storage.count + 4 * count }
+    var lineBytes: Int { summary.byteCount &+ 4 &* count }
 }
 
 /// The parts of a head, which is put together in one buffer and then appended to the output.
@@ -38,26 +38,32 @@ extension ShortText {
     ///
     /// Fields that have come as consecutive lines take one copy.
     mutating func put(_ fields: borrowing HeaderFields, except dropped: FieldRoles) {
-        let bytes: Span<UInt8> = fields.storage.span
-        let entries: Span<HeaderFields.Entry> = fields.entries.span
-        var lines: (start: Int, end: Int) = (0, 0)
-        for index in entries.indices {
-            let entry: HeaderFields.Entry = entries[index]
-            guard !entry.roles.meets(dropped | .invalid) else { continue }
-            let start: Int = entry.name.lowerBound &- 2
-            if entry.isLine, start == lines.end {
-                lines.end = entry.value.upperBound
-                continue
+        fields.withParts { bytes, entries in
+            var (start, end): (Int, Int) = (0, 0)
+            for index in entries.indices where !entries[index].roles.meets(dropped | .invalid) {
+                let isLine: Bool = entries[index].isLine
+                if case let next = entries[index].name.lowerBound &- 2, !isLine || next != end {
+                    if end > 0 { put(bytes.span, start..<end) }
+                    start = next
+                }
+                end = isLine ? entries[index].value.upperBound : 0
+                if !isLine { put(lineOf: entries, index, bytes.span) }
             }
-            if lines.end > 0 { put(bytes, lines.start..<lines.end) }
-            lines = entry.isLine ? (start, entry.value.upperBound) : (0, 0)
-            guard !entry.isLine else { continue }
-            put("\r\n")
-            put(bytes, entry.name)
-            put(": ")
-            put(value: bytes.extracting(entry.value))
+            if end > 0 { put(bytes.span, start..<end) }
         }
-        if lines.end > 0 { put(bytes, lines.start..<lines.end) }
+    }
+
+    @inline(never)
+    private mutating func put(
+        lineOf entries: UnsafeBufferPointer<HeaderFields.Entry>,
+        _ index: Int,
+        _ bytes: borrowing Span<UInt8>
+    ) {
+        let entry: HeaderFields.Entry = entries[index]
+        put("\r\n")
+        put(bytes, entry.name)
+        put(": ")
+        put(value: bytes.extracting(entry.value))
     }
 }
 
@@ -77,18 +83,6 @@ extension [UInt8] {
         append(
             contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
         )
-    }
-
-    /// Appends a field as its line has it, after a line end, so that it is written with one copy.
-    @inline(__always)
-    mutating func append(line name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>)
-    {
-        ShortText.append(to: &self, capacity: name.count + value.count + 4) { text in
-            text.put("\r\n")
-            text.put(bytes: name)
-            text.put(": ")
-            text.put(bytes: value)
-        }
     }
 
     /// Appends the line before a chunk; a line end follows the chunk's content (RFC 9112 §7.1).
@@ -115,32 +109,51 @@ extension [UInt8] {
 
 /// What HTTP/2 sends, which frames fields by itself.
 extension HeaderFields {
-    package typealias Bytes = UnsafeBufferPointer<UInt8>
+    package typealias Field = (name: Bytes, value: Bytes)
 
-    /// Takes each field, and then `nil`, until which the bytes of all stay.
-    package typealias Visitor = ((name: Bytes, value: Bytes)?) -> Void
+    /// Lends the fields that HTTP/2 allows, without white space around their values.
+    package func withFields(_ body: (UnsafeBufferPointer<Field>) -> Void) {
+        withFields(after: nil, except: .none, body)
+    }
 
-    /// Visits the fields that HTTP/2 allows, without white space around their values.
-    package func forEachField(except dropped: FieldRoles = .none, _ visit: Visitor) {
-        storage.withUnsafeBufferPointer { bytes in
-            for entry in entries
-            where entry.isClean && !entry.roles.meets(dropped | .invalid | .ofConnection) {
-                let value: Range<Int> = bytes.span.trimmed(entry.value)
-                visit((Bytes(rebasing: bytes[entry.name]), Bytes(rebasing: bytes[value])))
+    fileprivate func withFields(
+        after first: Field?,
+        except dropped: FieldRoles,
+        _ body: (UnsafeBufferPointer<Field>) -> Void
+    ) {
+        withParts { bytes, entries in
+            withUnsafeTemporaryAllocation(of: Field.self, capacity: entries.count + 1) { fields in
+                var count: Int = 0
+                func add(_ field: Field) {
+                    fields.initializeElement(at: count, to: field)
+                    count &+= 1
+                }
+                if let first { add(first) }
+                for entry in entries
+                where entry.isClean && !entry.roles.meets(dropped | .invalid | .ofConnection) {
+                    let value: Range<Int> = bytes.span.trimmed(entry.value)
+                    add((Bytes(rebasing: bytes[entry.name]), Bytes(rebasing: bytes[value])))
+                }
+                body(UnsafeBufferPointer(rebasing: fields[..<count]))
             }
-            visit(nil)
         }
     }
 }
 
 extension ServerResponse {
     /// The same with `Date`; the connection adds the length and the request's ID.
-    package func forEachField(_ visit: HeaderFields.Visitor) {
-        let own: Range<Int>? = ownDate
-        (own == nil ? date.field : fields.storage).withUnsafeBufferPointer { bytes in
+    package func withFields(_ body: (UnsafeBufferPointer<HeaderFields.Field>) -> Void) {
+        let fields: HeaderFields = head.received
+        let own: Range<Int>? = head.keepsDate ? fields.range(of: .date) : nil
+        guard let text = own == nil ? head.date?.field : fields.storage else { return }
+        text.withUnsafeBufferPointer { bytes in
             let value: Range<Int> = own ?? HTTPDate.name.count..<bytes.count
-            ("date" as StaticString).withUTF8Buffer { visit(($0, .init(rebasing: bytes[value]))) }
-            fields.forEachField(except: dropped | .framing | .stamp, visit)
+            let name: StaticString = "date"
+            let date: HeaderFields.Field = (
+                .init(start: name.utf8Start, count: name.utf8CodeUnitCount),
+                .init(rebasing: bytes[value])
+            )
+            fields.withFields(after: date, except: head.dropped | .framing | .stamp, body)
         }
     }
 }

@@ -22,9 +22,6 @@ package struct ProxyFrameReader: Sendable {
         case done
     }
 
-    /// Bytes of input that may live as long as the fields of a head.
-    private static let sharedBytes = 4 * 1024
-
     private let kind: Kind
     private let limits: ProxyLimits
     private var state = State.head
@@ -78,13 +75,7 @@ package struct ProxyFrameReader: Sendable {
         guard input.count - index - ProxyFrameWriter.overhead >= count else { return nil }
         let start = index + ProxyFrameWriter.overhead
         index = start + count
-        return try read(type, cursor(start..<start + count))
-    }
-
-    /// The fields of a head share the memory of its frame: small input is not copied for them.
-    private func cursor(_ frame: Range<Int>) -> ProxyFrameCursor {
-        guard input.count > Self.sharedBytes else { return ProxyFrameCursor(input, frame) }
-        return ProxyFrameCursor(Array(input[frame]), 0..<frame.count)
+        return try read(type, ProxyFrameCursor(input, start..<start + count))
     }
 
     /// Throws unless the message is complete; call this at the end of the bytes.
@@ -197,7 +188,7 @@ package struct ProxyFrameReader: Sendable {
 }
 
 /// The events of a proxied message, in this order; the last one is `end` or `refusal`.
-package enum ProxyEvent: Equatable, Sendable {
+package enum ProxyEvent: Equatable {
     case request(ClientRequest)
     /// The remote node asks for the body of the request.
     case proceed
@@ -258,24 +249,29 @@ struct ProxyFrameCursor {
         }
     }
 
-    /// Reads fields, which share the memory of the frame.
     mutating func fields(_ limits: ProxyLimits) throws(ProxyFault) -> HeaderFields {
         let count = Int(try number(2))
         guard count <= limits.fields else { throw .tooLarge }
         guard count > 0 else { return HeaderFields() }
-        var entries: [HeaderFields.Entry] = []
-        // Room for the fields that an intermediary adds.
-        entries.reserveCapacity(count + 8)
+        var fields = HeaderFields()
+        // A line takes as many bytes as a field of the frame.
+        fields.reserve(end - index, fields: count)
         for _ in 0..<count {
             let nameCount = Int(try number(2))
             let valueCount = Int(try number(2))
             let name = try take(nameCount)
             let value = try take(valueCount)
-            let entry = HeaderFields.Entry(name: name, value: value, in: bytes.span)
-            guard !entry.roles.meets(.invalid), entry.isClean else { throw .invalid }
-            entries.append(entry)
+            bytes.withUnsafeBufferPointer {
+                fields.append(
+                    nameBytes: .init(rebasing: $0[name]),
+                    valueBytes: .init(rebasing: $0[value])
+                )
+            }
+            guard !fields.roles.meets(.invalid), fields.entries.last?.isClean == true else {
+                throw .invalid
+            }
         }
-        return HeaderFields(storage: bytes, entries: entries)
+        return fields
     }
 
     func finish() throws(ProxyFault) {

@@ -2,22 +2,15 @@
 
 import TextForms
 
-/// A response for `ServerConnection` to send.
-package struct ServerResponse: Equatable, Sendable {
-    package var status: HTTPStatus
+/// A response for `ServerConnection` to send: a head, and what the server adds to it.
+package struct ServerResponse {
     /// The connection itself writes `Date`, `Connection`, `Content-Length`, `Transfer-Encoding` and
     /// `X-Request-Id`, and ignores them here, except that `Connection: close` closes the
     /// connection.
-    package var fields: HeaderFields
-    /// The roles of the fields that are left out.
-    package var dropped: FieldRoles = .none
-    package var body: [UInt8]
-    /// Sent as `X-Request-Id`.
-    package var requestID: String?
-    package var date: HTTPDate
-    /// Whether an upstream made the response: then its own `Date`, if any, is sent.
-    package var isProxied = false
+    package let head: ResponseHead
+    package var body: [UInt8] = []
 
+    /// A response of this node.
     package init(
         _ status: HTTPStatus,
         fields: HeaderFields = HeaderFields(),
@@ -25,25 +18,21 @@ package struct ServerResponse: Equatable, Sendable {
         requestID: String? = nil,
         date: HTTPDate
     ) {
-        self.status = status
-        self.fields = fields
+        self.init(ResponseHead(status, fields: fields), requestID: requestID, date: date)
+        head.keepsDate = false
         self.body = body
-        self.requestID = requestID
-        self.date = date
     }
 
-    /// The head of an application's response.
-    package init(_ head: borrowing ResponseHead, requestID: String, date: HTTPDate) {
-        (status, dropped, isProxied) = (head.status, head.dropped, true)
-        fields = head.received
-        body = []
-        self.requestID = requestID
-        self.date = date
+    /// An application's response, whose content is handed in apart; it gets `date` if it has none.
+    package init(_ head: ResponseHead, requestID: String?, date: HTTPDate) {
+        self.head = head
+        (head.requestID, head.date) = (requestID, date)
     }
 
-    /// Where `fields` have the application's `Date`.
-    var ownDate: Range<Int>? { isProxied ? fields.range(of: .date) : nil }
-    var asksToClose: Bool { !dropped.meets(.hopByHop) && fields.asksToClose }
+    package var status: HTTPStatus { head.status }
+    /// Sent as `X-Request-Id`.
+    package var requestID: String? { head.requestID }
+    var asksToClose: Bool { !head.dropped.meets(.hopByHop) && head.received.asksToClose }
 }
 
 /// A response that is sent many times: everything but its date and request ID is serialized once.
@@ -103,26 +92,25 @@ struct ResponseSerializer {
     static let largeBodyBytes = 8 * 1024
 
     /// Appends the head of a response whose content has `length` bytes, unless there is `framing`.
-    func append(head response: borrowing ServerResponse, length: Int, to output: inout [UInt8]) {
-        let own: Range<Int>? = response.ownDate
-        let capacity: Int =
-            208 + response.fields.lineBytes + (response.requestID?.utf8.count ?? 0)
-            + keepAlive.count
+    func append(head: ResponseHead, length: Int, to output: inout [UInt8]) {
+        let fields: HeaderFields = head.received
+        let id: String? = head.requestID
+        let capacity: Int = 208 + fields.lineBytes + (id?.utf8.count ?? 0) + keepAlive.count
         ShortText.append(to: &output, capacity: capacity) { text in
-            text.put(statusLine: response.status)
-            text.put(response.fields, except: response.dropped | .framing | .stamp)
-            if let own {
+            text.put(statusLine: head.status)
+            text.put(fields, except: head.dropped | .framing | .stamp)
+            if head.keepsDate, let own = fields.range(of: .date) {
                 text.put("\r\nDate: ")
-                text.put(value: response.fields.storage.span.extracting(own))
+                text.put(value: fields.storage.span.extracting(own))
             } else {
-                response.date.field.withUnsafeBufferPointer { text.put(bytes: $0) }
+                head.date?.field.withUnsafeBufferPointer { text.put(bytes: $0) }
             }
-            if let id = response.requestID {
+            if let id {
                 text.put("\r\nX-Request-Id: ")
                 text.put(value: id)
             }
             if !closes { keepAlive.withUnsafeBufferPointer { text.put(bytes: $0) } }
-            putEnd(response.status, length: length, &text)
+            putEnd(head.status, length: length, &text)
         }
     }
 

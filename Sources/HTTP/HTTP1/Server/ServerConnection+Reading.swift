@@ -50,20 +50,28 @@ extension ServerConnection {
             close(lingers: false, at: now)
             return .wait
         }
+        let bytes: [UInt8] = input
+        guard let found = try parseHead(bytes.span.extracting(consumed...), at: now) else {
+            guard peerHasEnded else { return .wait }
+            throw .badRequest(.incomplete)
+        }
+        consumed += found.byteCount
+        return begin(found.head, at: now)
+    }
+
+    /// Continues with the head at the start of `bytes`; `nil` until it is complete.
+    mutating func parseHead(_ bytes: borrowing Span<UInt8>, at now: Instant) throws(HTTPFault)
+        -> (head: RequestHead, byteCount: Int)?
+    {
         var parser = HeadParser()
         if reading.isEmpty { since = now } else { swap(&parser, &reading[0].parser) }
         var isWhole: Bool = false
         // Most heads come in one piece, and leave no progress to keep.
         defer { if !isWhole { reading = [RequestReading(parser: parser)] } }
-        let bytes: [UInt8] = input
-        let rest: Span<UInt8> = bytes.span.extracting(consumed..<bytes.count)
-        guard case .complete(let head, let count) = try parser.advance(rest, limits) else {
-            guard peerHasEnded else { return .wait }
-            throw .badRequest(.incomplete)
-        }
+        guard case .complete(let head, let count) = try parser.advance(bytes, sharedLimits.ofHeads)
+        else { return nil }
         (isWhole, emptyLines) = (true, 0)
-        consumed += count
-        return begin(head, at: now)
+        return (head, count)
     }
 
     /// Whether few enough responses wait for the peer.
@@ -311,46 +319,6 @@ extension Instant {
     }
 }
 
-/// The socket operations that a connection waits for.
-package struct SocketDemand: Equatable, Sendable {
-    package enum Ending: Equatable, Sendable {
-        case none
-        /// Close the sending side and read on.
-        ///
-        /// If the socket were closed while bytes arrive, the system would discard the last response
-        /// (RFC 9112 §9.6).
-        case sending
-        /// Close the socket.
-        case both
-    }
-
-    /// If false, leave bytes in the socket's buffer: once it is full, the peer has to wait.
-    package var reads: Bool
-    package var writes: Bool
-    package var ending: Ending
-}
-
-/// The state of a connection at the end of a turn.
-package struct ConnectionState: Equatable, Sendable {
-    package var demand: SocketDemand
-    /// When to call `advance(to:)`.
-    package var deadline: Instant?
-    /// Whether a request waits until the peer has taken earlier responses.
-    package var isHeldBack: Bool
-    package var silentClose: SilentClose?
-}
-
-/// The limit that closed a connection without a response.
-package enum SilentClose: Equatable, Sendable {
-    /// No request arrived in time.
-    case idle
-    /// The peer did not take its responses in time.
-    case writeStall
-    /// The rest of a body, whose request had its response already, was late, too large or
-    /// malformed.
-    case unreadBody
-}
-
 /// Buffers that the connections of one loop share: each borrows them for a turn, and an idle
 /// connection has none.
 package struct ConnectionBuffers: Sendable {
@@ -364,8 +332,10 @@ package struct ConnectionBuffers: Sendable {
 
     /// Keeps the larger of two empty buffers.
     static func keep(_ bytes: inout [UInt8], in place: inout [UInt8]) {
+        guard bytes.capacity > 0 else { return }
         guard bytes.isEmpty, bytes.capacity > place.capacity else { return bytes = [] }
-        place = bytes.capacity <= largest ? bytes : []
-        bytes = []
+        swap(&bytes, &place)
+        if bytes.capacity > 0 { bytes = [] }
+        if place.capacity > largest { place = [] }
     }
 }

@@ -126,7 +126,7 @@ extension ServerConnection {
             keepAlive: sharedLimits.keepAlive,
             framing: outgoing.framing
         )
-        serializer.append(head: response, length: 0, to: &output)
+        serializer.append(head: response.head, length: 0, to: &output)
         guard response.status.allowsContent, !exchange.isHead else {
             return endResponse(keepsAlive: keeps, at: now)
         }
@@ -227,11 +227,7 @@ extension ServerConnection {
     package mutating func upgrade(_ response: ServerResponse, at now: Instant) {
         guard phase == .answering, reading.isEmpty else { return }
         beginResponse(at: now)
-        ResponseSerializer.appendHead(
-            response.status,
-            response.fields.without(response.dropped),
-            to: &output
-        )
+        ResponseSerializer.appendHead(response.status, response.head.fields, to: &output)
         output.append("\r\nConnection: Upgrade\r\n\r\n")
         var bytes = RequestReading()
         bytes.body = .untilClose
@@ -239,7 +235,7 @@ extension ServerConnection {
         reading.append(bytes)
         outgoing = OutgoingStream(keepsAlive: false, framing: .close, isUpgraded: true)
         outgoing.isUnfinished = true
-        outgoing.isWebSocket = response.fields.upgradesToWebSocket
+        outgoing.isWebSocket = response.head.fields.upgradesToWebSocket
         enter(.streaming, at: now)
     }
 }

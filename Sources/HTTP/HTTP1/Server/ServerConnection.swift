@@ -111,9 +111,20 @@ package struct ServerConnection: ~Copyable, Sendable {
             input.removeSubrange(0..<consumed)
             consumed = 0
         }
-        input.append(contentsOf: bytes)
         lastProgress = now
-        return process(at: now)
+        guard isBetweenRequests, bytes[0] != ASCII.carriageReturn else {
+            input.append(contentsOf: bytes)
+            return process(at: now)
+        }
+        // Most heads come whole, and are read where they lie.
+        do throws(HTTPFault) {
+            let found = try parseHead(bytes.assumingMemoryBound(to: UInt8.self).span, at: now)
+            let rest = UnsafeRawBufferPointer(rebasing: bytes[(found?.byteCount ?? 0)...])
+            if !rest.isEmpty { input.append(contentsOf: rest) }
+            return found.map { begin($0.head, at: now) } ?? .wait
+        } catch {
+            return refuse(error, at: now)
+        }
     }
 
     /// Receives bytes that begin with `head`, which saves parsing it again.
@@ -175,7 +186,7 @@ package struct ServerConnection: ~Copyable, Sendable {
         guard isAwaitingResponse else { return .wait }
         let keeps = mayKeepAlive(asksToClose: response.asksToClose)
         let serializer = makeSerializer(keeps, at: now)
-        serializer.append(head: response, length: response.body.count, to: &output)
+        serializer.append(head: response.head, length: response.body.count, to: &output)
         if let body = serializer.append(response.body, of: response.status, to: &output) {
             tail = body
         }
@@ -190,7 +201,11 @@ package struct ServerConnection: ~Copyable, Sendable {
     ) -> ServerEffect {
         guard isAwaitingResponse else { return .wait }
         let keeps = mayKeepAlive(asksToClose: response.asksToClose)
-        makeSerializer(keeps, at: now).append(head: response, length: content.count, to: &output)
+        makeSerializer(keeps, at: now).append(
+            head: response.head,
+            length: content.count,
+            to: &output
+        )
         if response.status.allowsContent, !exchange.isHead { output.append(contentsOf: content) }
         return endResponse(keepsAlive: keeps, at: now)
     }
@@ -360,29 +375,4 @@ package struct ServerConnection: ~Copyable, Sendable {
         since = now
         lastProgress = now
     }
-}
-
-/// The result of `ServerConnection.write`.
-package enum WriteOutcome: Sendable {
-    /// There was nothing to write.
-    case nothing
-    /// Everything is written; the effect is the next step.
-    case all(ServerEffect)
-    /// The socket takes no more for now.
-    case full
-    case failed
-}
-
-/// The next step that a `ServerConnection` needs from its driver.
-package enum ServerEffect: Equatable, Sendable {
-    /// No step: the connection waits for bytes, for room in the socket, for a deadline, or for the
-    /// response to an earlier `answer`.
-    case wait
-    /// A request whose body has not been read: call `proceed(at:)` or `proceedInPieces(at:)` to
-    /// read it, or `respond` to refuse the request.
-    case decide(RequestHead)
-    /// A complete request: call `respond` or `stream`.
-    case answer(RequestHead, body: [UInt8])
-    /// Malformed input: call `respond` with the reason; the connection then closes.
-    case refuse(HTTPFault)
 }

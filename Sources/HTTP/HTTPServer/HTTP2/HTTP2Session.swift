@@ -8,8 +8,6 @@ import TLS
 
 /// One connection of the server with HTTP/2: its bytes, its streams and its end.
 final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
-    private typealias StreamID = HTTP2Connection.StreamID
-
     private enum Phase {
         /// Can go to any other.
         case serving
@@ -39,6 +37,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     let socket: ClientSocket
     let server: ServerLoop
     let connection: HTTP2Connection
+    let responder: StreamResponder
     /// See `HTTP2Limits.sharedWindow`.
     var freeWindow: Int = HTTP2Limits.sharedWindow
     /// Bytes of bodies that their handlers have not taken.
@@ -47,13 +46,15 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     private(set) var lastContent: Instant = .origin
     private(set) var lastSent: Instant = .origin
     private(set) var isNew: Bool = true
-    private let source: RequestSource
+    let source: RequestSource
     private var streams = StreamTable<HTTP2Stream>()
-    /// The streams whose listeners have asked for more of a body that has arrived.
-    private var wanting: [HTTP2Stream] = []
+    /// The streams that have something to tell their listeners.
+    private var listed: [HTTP2Stream] = []
+    /// Rare work that waits until libnghttp2 has returned.
+    private var afterCall: [() -> Void] = []
     /// The streams whose body is being dropped, with the time of their reset.
     private var discarded: [StreamID: Instant] = [:]
-    private let permits = StreamPermit.Count()
+    let permits: StreamPermits
     private var phase: Phase = .serving
     private var output: [UInt8] = []
     /// When the socket last took a byte, or had nothing to take.
@@ -64,10 +65,17 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
 
     /// `nil` without memory.
     init?(_ socket: ClientSocket, server: ServerLoop) {
-        guard let connection = HTTP2Connection(limits: server.limits.values) else { return nil }
+        guard
+            let connection = HTTP2Connection(
+                limits: server.limits.values,
+                spares: server.spareContent
+            )
+        else { return nil }
         self.socket = socket
         self.server = server
         self.connection = connection
+        responder = StreamResponder(connection, socket, server)
+        permits = StreamPermits(of: socket.peer, in: server.context.quota)
         source = RequestSource(socket.peer, isSecure: true, isHTTP2: true, isProxied: true)
         lastWrite = server.loop.now
         lastStream = lastWrite
@@ -78,7 +86,6 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     }
 
     private var now: Instant { server.loop.now }
-    var responder: StreamResponder { StreamResponder(connection, socket, server) }
     private var isClosed: Bool { if case .closed = phase { true } else { false } }
 
     // MARK: Reading
@@ -101,8 +108,8 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
             case .bytes(let count):
                 server.requestCounter.received(count)
                 if case .lingering = phase { break }
-                connection.receive(.init(rebasing: server.readBuffer[..<count]), at: now)
-                handleEvents()
+                connection.receive(.init(rebasing: server.readBuffer[..<count]), at: now, for: self)
+                serveListed()
             }
         } catch {
             return close(ClientEnd(error))
@@ -111,92 +118,31 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         if socket.tls?.hasEnded == true { close(.closed) }
     }
 
-    private func handleEvents() {
-        var events: [HTTP2Connection.Event] = exchange(&server.events, with: [])
-        connection.swapEvents(with: &events)
-        defer {
-            // Each connection keeps one such array.
-            events.removeAll(keepingCapacity: events.capacity <= 16)
-            server.events = events
-        }
-        for event in events where !isClosed {
-            switch event {
-            case .request(let id, let head, let hasBody):
-                if begin(id) { open(id, head, hasBody: hasBody) }
-            case .faulty(let id, let request, let fault):
-                guard begin(id) else { break }
-                let metadata: RequestMetadata = server.begin(refusing: fault, of: socket.peer)
-                responder.refuse(id, request, with: ServerProblem(fault), metadata)
-            case .refused(let request, let cause): responder.report(request, .reset(cause))
-            case .content(let id, let content):
-                lastContent = now
-                streams[id]?.receive(content)
-            case .end(let id, let trailers): streams[id]?.receive(trailers: trailers)
-            case .sent(let id, let count):
-                lastSent = now
-                streams[id]?.noteSent(count)
-            case .answeredEarly(let id):
-                discarded[id] = now + Self.discardTime
-                connection.setWindow(of: id, to: HTTP2Limits.sharedWindow)
-            case .closed(let id, let isCancelled):
-                if !discarded.isEmpty { discarded[id] = nil }
-                streams.remove(id)?.close(isCancelled ? .cancelled : .malformed)
-                lastStream = now
-            case .fault(let fault):
-                server.counters.count { $0.http2Faults[fault.rawValue, default: 0] += 1 }
-                if fault == .resets { announceGoaway() }
-            }
-        }
-    }
-
     // MARK: Requests
 
-    /// Returns false for a request that was reset within the same bytes, which costs no work.
-    private func begin(_ id: StreamID) -> Bool {
-        guard connection.isOpen(id) else { return false }
+    /// Has a stream served after the present call of libnghttp2, or at the end of the turn.
+    func list(_ stream: HTTP2Stream) { if !isClosed { listed.append(stream) } }
+
+    private func serveListed() {
+        guard !listed.isEmpty || !afterCall.isEmpty else { return }
+        var streams: [HTTP2Stream] = exchange(&listed, with: [])
+        for stream in streams { stream.serve() }
+        streams.removeAll(keepingCapacity: streams.capacity <= 16)
+        if listed.isEmpty { listed = streams }
+        for work in exchange(&afterCall, with: []) where !isClosed { work() }
+    }
+
+    /// Notes a request that was not reset within the bytes that brought it.
+    func beginRequest() {
         isNew = false
         lastStream = now
         if server.closesAfterResponsesSince != nil { closeAfterResponse() }
-        return true
     }
 
-    private func open(_ id: StreamID, _ head: RequestHead, hasBody: Bool) {
-        guard !head.fields.logsInConnection else { return responder.refuse(id, head, .needsHTTP1) }
-        // Handlers may still work for streams that were reset.
-        guard permits.value < 2 * HTTP2Limits.streams else {
-            server.counters.count { $0.http2StreamsRefused += 1 }
-            return responder.refuse(id, head, .refused)
-        }
-        var routed: RoutedRequest?
-        var handler: StreamedHandler? = server.sole?.handler
-        let metadata: RequestMetadata
-        if let sole = server.sole {
-            metadata = server.begin(head, at: sole)
-        } else {
-            let dispatch: RoutedRequest = server.dispatch(head, from: socket)
-            if case .pass(let streamed) = dispatch.step { handler = streamed }
-            (routed, metadata) = (dispatch, server.begin(dispatch))
-        }
-        guard let handler else {
-            server.countDeparture(metadata)
-            return responder.refuse(id, head, .needsHTTP1)
-        }
-        if let problem = server.context.quota.refusal(ofStreamOf: socket.peer) {
-            server.counters.count { $0.http2StreamsRefused += 1 }
-            return responder.refuse(id, RequestSummary(head), with: problem, metadata)
-        }
-        let permit = StreamPermit(of: socket.peer, in: server.context.quota, permits)
-        let stream = HTTP2Stream(id, head, metadata, of: self, permit)
-        streams.add(stream, as: id)
-        let request = Request(head, routed, body: [], id: metadata.id, from: source)
-        let remote = RemoteClient(server: server.mailbox, session: socket.id, request: UInt64(id))
-        stream.begin(handler(request, remote), hasBody: hasBody)
-        hasChanged(stream)
-    }
+    /// Forgets a stream that gets no handler.
+    func forget(_ id: StreamID) { streams.remove(id)?.close(.excluded) }
 
     func client(of number: UInt64) -> (any Client)? { streams[StreamID(clamping: number)] }
-
-    func deliverLater(to stream: HTTP2Stream) { if !isClosed { wanting.append(stream) } }
 
     /// Notes that a stream may have frames to send, and an earlier deadline.
     func hasChanged(_ stream: HTTP2Stream) {
@@ -214,10 +160,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     /// Writes the frames of all streams together.
     func turnEnds() {
         isScheduled = false
-        for stream in exchange(&wanting, with: []) {
-            stream.deliver()
-            hasChanged(stream)
-        }
+        serveListed()
         guard !isClosed else { return }
         guard let hasMore = write() else { return close(ClientEnd(socket.stream.pendingError())) }
         guard !isClosed else { return }
@@ -243,8 +186,8 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         defer { if output.isEmpty { server.content = exchange(&output, with: []) } }
         for _ in 0..<Self.batchesPerTurn where !isClosed {
             let wasEmpty: Bool = output.isEmpty
-            connection.send(into: &output, upTo: Self.outputBytes)
-            handleEvents()
+            connection.send(into: &output, upTo: Self.outputBytes, for: self)
+            serveListed()
             guard !output.isEmpty else { return false }
             let count: Int? = output.withUnsafeBytes {
                 socket.write($0, .init(start: nil, count: 0))
@@ -278,8 +221,8 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         socket.disarm()
         let limits: HTTPLimits = server.limits.values
         if connection.isPaused {
-            connection.receive(.init(start: nil, count: 0), at: now)
-            handleEvents()
+            connection.receive(.init(start: nil, count: 0), at: now, for: self)
+            serveListed()
         }
         // Linux reports room only when much of the socket's buffer is free; a write takes any room.
         if !output.isEmpty { turnEnds() }
@@ -367,5 +310,56 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         socket.close(isOrderly: output.isEmpty)
         closeStreams(departure)
         server.remove(socket)
+    }
+}
+
+extension HTTP2Session: HTTP2Listener {
+    func receive(_ head: RequestHead, hasBody: Bool, on id: StreamID) {
+        let stream = HTTP2Stream(id, head, hasBody: hasBody, of: self)
+        streams.add(stream, as: id)
+        stream.list()
+    }
+
+    func receive(_ fault: HTTPFault, in request: RequestSummary, on id: StreamID) {
+        afterCall.append { [self] in
+            guard connection.isOpen(id) else { return }
+            beginRequest()
+            let metadata: RequestMetadata = server.begin(refusing: fault, of: socket.peer)
+            responder.refuse(id, request, with: ServerProblem(fault), metadata)
+        }
+    }
+
+    func receive(_ content: borrowing Span<UInt8>, on id: StreamID) {
+        lastContent = now
+        streams[id]?.receive(content)
+    }
+
+    func receive(trailers: HeaderFields, on id: StreamID) {
+        streams[id]?.receive(trailers: trailers)
+    }
+
+    func noteSent(_ count: Int, on id: StreamID) {
+        lastSent = now
+        streams[id]?.noteSent(count)
+    }
+
+    func noteEarlyAnswer(on id: StreamID) {
+        discarded[id] = now + Self.discardTime
+        connection.setWindow(of: id, to: HTTP2Limits.sharedWindow)
+    }
+
+    func noteClose(of id: StreamID, isCancelled: Bool) {
+        if !discarded.isEmpty { discarded[id] = nil }
+        streams.remove(id)?.noteClose(isCancelled ? .cancelled : .malformed)
+        lastStream = now
+    }
+
+    func noteRefusal(of request: RequestSummary, _ cause: StreamReset) {
+        responder.report(request, .reset(cause))
+    }
+
+    func note(_ fault: HTTP2Fault) {
+        server.counters.count { $0.http2Faults[fault.rawValue, default: 0] += 1 }
+        if fault == .resets { afterCall.append(announceGoaway) }
     }
 }

@@ -6,6 +6,9 @@ import HTTP2
 import Reactor
 
 /// One request on a connection with HTTP/2, for the same handler as a request of HTTP/1.1.
+///
+/// While libnghttp2 reads or writes, the stream only takes note, and lists itself. `serve` then
+/// tells its listener, so that no handler runs within a callback.
 final class HTTP2Stream: Client {
     /// An upload waits behind the others of its connection for at most this times `bodyProgress`.
     private static let longestQueueing: Int = 20
@@ -13,9 +16,11 @@ final class HTTP2Stream: Client {
     private let id: HTTP2Connection.StreamID
     private let session: HTTP2Session
     private let head: RequestHead
-    private let metadata: RequestMetadata
-    private let permit: StreamPermit
-    /// `nil` once the response has ended, or the client has gone.
+    /// True until the request is admitted or refused, which sets the next two.
+    private var isNew: Bool = true
+    private var metadata = RequestMetadata(id: "")
+    private var hasPermit: Bool = false
+    /// `nil` also once the response has ended, or the client has gone.
     private var exchange: StreamedRequest?
 
     /// The part of the body that the handler has not got, and its end.
@@ -33,19 +38,21 @@ final class HTTP2Stream: Client {
     private var unsent: Int = 0
     private var lastSent: Instant
     private var isReset: Bool = false
+    private var isListed: Bool = false
+    /// What the listener has not heard yet: the bytes that have gone, and the end of the stream.
+    private var taken: Int = 0
+    private var closing: ClientEnd?
 
     init(
         _ id: HTTP2Connection.StreamID,
         _ head: RequestHead,
-        _ metadata: RequestMetadata,
-        of session: HTTP2Session,
-        _ permit: StreamPermit
+        hasBody: Bool,
+        of session: HTTP2Session
     ) {
         self.id = id
         self.head = head
-        self.metadata = metadata
         self.session = session
-        self.permit = permit
+        if !hasBody || head.length == .none { trailers = HeaderFields() }
         lastContent = session.server.loop.now
         lastSent = lastContent
     }
@@ -56,34 +63,86 @@ final class HTTP2Stream: Client {
     private var listener: (any ClientListener)? { exchange?.listener }
     var loop: EventLoop { server.loop }
 
-    func begin(_ reply: consuming StreamedReply, hasBody: Bool) {
-        if !hasBody || head.length == .none { trailers = HeaderFields() }
+    func list() { if !Swift.exchange(&isListed, with: true) { session.list(self) } }
+
+    func serve() {
+        isListed = false
+        if Swift.exchange(&isNew, with: false) { admit() }
+        deliver()
+        let sent: Int = Swift.exchange(&taken, with: 0)
+        if sent > 0 { listener?.clientTook(sent) }
+        if let closing = closing.take() { return close(closing) }
+        if sent == 0 { session.hasChanged(self) }
+    }
+
+    private func admit() {
+        session.beginRequest()
+        guard let reply = callHandler() else { return session.forget(id) }
         switch consume reply {
-        case .now(let response): respond(response, metadata)
+        case .now(let response):
+            _ = takeArrived()
+            respond(response, metadata)
         case .attach(let timeout, let listener):
             exchange = StreamedRequest(listener, timeout: timeout, at: now)
             listener.begin(with: self)
-            deliver()
         }
+    }
+
+    /// Returns `nil` after a refusal.
+    private func callHandler() -> StreamedReply? {
+        let server: ServerLoop = server
+        func refuse(_ cause: StreamReset) -> StreamedReply? {
+            session.responder.refuse(id, head, cause)
+            return nil
+        }
+        guard !head.fields.logsInConnection else { return refuse(.needsHTTP1) }
+        guard !session.permits.areUsedUp else {
+            server.counters.count { $0.http2StreamsRefused += 1 }
+            return refuse(.refused)
+        }
+        var routed: RoutedRequest?
+        var handler: StreamedHandler?
+        if let sole = server.sole {
+            handler = sole.handler
+            metadata = server.begin(head, at: sole)
+        } else {
+            let dispatch: RoutedRequest = server.dispatch(head, from: session.socket)
+            if case .pass(let streamed) = dispatch.step { handler = streamed }
+            (routed, metadata) = (dispatch, server.begin(dispatch))
+        }
+        guard let handler else {
+            server.countDeparture(metadata)
+            return refuse(.needsHTTP1)
+        }
+        if let problem = session.permits.take() {
+            server.counters.count { $0.http2StreamsRefused += 1 }
+            session.responder.refuse(id, RequestSummary(head), with: problem, metadata)
+            return nil
+        }
+        hasPermit = true
+        return handler(
+            Request(head, routed, body: [], id: metadata.id, from: session.source),
+            RemoteClient(server: server.mailbox, session: session.socket.id, request: UInt64(id))
+        )
     }
 
     // MARK: The request's body
 
-    func receive(_ content: [UInt8]) {
-        guard exchange != nil else { return }
-        if arrived.isEmpty { arrived = content } else { arrived += content }
+    func receive(_ content: borrowing Span<UInt8>) {
+        guard isNew || exchange != nil else { return }
+        arrived.append(contentsOf: content)
         session.heldBytes += content.count
         lastContent = now
-        deliver()
+        list()
     }
 
     func receive(trailers: HeaderFields) {
         self.trailers = trailers
-        deliver()
+        list()
     }
 
     /// Passes on as much of the body as the listener has asked for.
-    func deliver() {
+    private func deliver() {
         guard let listener = exchange?.listener else { return }
         if let wanted = credit, wanted > 0, !arrived.isEmpty {
             let content: [UInt8] = takeArrived()
@@ -115,7 +174,7 @@ final class HTTP2Stream: Client {
         if former <= 0 { lastContent = now }
         credit = former + count
         if trailers == nil { widenWindow() }
-        if !arrived.isEmpty || trailers != nil { session.deliverLater(to: self) }
+        if !arrived.isEmpty || trailers != nil { list() }
         session.hasChanged(self)
     }
 
@@ -190,13 +249,7 @@ final class HTTP2Stream: Client {
     func flush() {}
 
     private func begin(_ response: ResponseHead, length: Int?) -> Bool {
-        session.responder.begin(
-            server.response(response, metadata),
-            length: length,
-            to: head.method,
-            on: id,
-            metadata
-        )
+        session.responder.begin(response, length: length, to: head.method, on: id, metadata)
     }
 
     private func respond(_ response: Response, _ metadata: RequestMetadata) {
@@ -208,13 +261,15 @@ final class HTTP2Stream: Client {
     private func send(_ content: borrowing Span<UInt8>) {
         if unsent == 0 { lastSent = now }
         unsent += content.count
-        connection.write(Array(content), on: id)
+        connection.write(content, on: id)
     }
 
     func noteSent(_ count: Int) {
         unsent -= count
         lastSent = now
-        listener?.clientTook(count)
+        guard exchange != nil else { return }
+        taken += count
+        list()
     }
 
     // MARK: Time, and the end
@@ -275,9 +330,17 @@ final class HTTP2Stream: Client {
         leave(departure)
     }
 
+    func noteClose(_ departure: ClientEnd) {
+        guard exchange != nil else { return close(departure) }
+        closing = departure
+        list()
+    }
+
     /// Ends the stream; its handler may go on with what has arrived.
     func close(_ departure: ClientEnd) {
+        isNew = false
         leave(departure)
+        if Swift.exchange(&hasPermit, with: false) { session.permits.release() }
         _ = takeArrived()
         session.freeWindow += Swift.exchange(&extraWindow, with: 0)
     }
@@ -289,6 +352,8 @@ final class HTTP2Stream: Client {
         }
         guard let former = exchange.take() else { return }
         if !former.hasBegun { server.countDeparture(metadata) }
+        hasPermit = false
+        let permit = StreamPermits.Remainder(of: session.permits)
         former.listener.clientLeft(ClientDeparture(departure, charges: [permit]))
     }
 }

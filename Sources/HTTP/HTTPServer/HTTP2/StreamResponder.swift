@@ -5,7 +5,7 @@ import HTTP2
 import Reactor
 
 /// Begins the responses of a connection with HTTP/2, and counts and reports them.
-struct StreamResponder {
+final class StreamResponder {
     private let connection: HTTP2Connection
     private let socket: ClientSocket
     private let server: ServerLoop
@@ -40,18 +40,28 @@ struct StreamResponder {
         else {
             return false
         }
-        connection.write(body, on: id)
+        connection.write(body.span, on: id)
         connection.end(id, trailers: HeaderFields())
         return true
     }
 
-    /// Sends the head of a response; returns whether content follows.
+    /// Sends the head of an application's response; returns whether content follows.
     func begin(
+        _ head: ResponseHead,
+        length: Int?,
+        to method: HTTPMethod,
+        on id: Int32,
+        _ metadata: borrowing RequestMetadata
+    ) -> Bool {
+        begin(server.response(head, metadata), length: length, to: method, on: id, metadata)
+    }
+
+    private func begin(
         _ head: ServerResponse,
         length: Int?,
         to method: HTTPMethod,
         on id: Int32,
-        _ metadata: RequestMetadata
+        _ metadata: borrowing RequestMetadata
     ) -> Bool {
         server.count(head.status, bytes: length ?? 0, metadata, to: socket)
         let hasContent: Bool = head.status.allowsContent && method != .head && length != 0

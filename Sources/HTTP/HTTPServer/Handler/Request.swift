@@ -47,9 +47,6 @@ package struct Request: Sendable {
     /// The percent-encoded query, without its question mark.
     package var rawQuery: String? { head.query }
 
-    /// The percent-encoded path with its query.
-    package var rawTarget: String { head.pathAndQuery }
-
     package var length: BodyLength { head.length }
 
     package var version: HTTPVersion { head.version }

@@ -149,20 +149,16 @@ extension ServerLoop {
     }
 
     /// The same for the head of an application's response.
-    func response(_ head: ResponseHead, _ metadata: RequestMetadata) -> ServerResponse {
-        var complete = ServerResponse(head, requestID: metadata.id, date: date)
-        if let change = metadata.fieldChange {
-            (complete.fields, complete.dropped) = (head.fields, .none)
-            change(&complete.fields)
-        }
-        return complete
+    func response(_ head: ResponseHead, _ metadata: borrowing RequestMetadata) -> ServerResponse {
+        metadata.fieldChange?(&head.fields)
+        return ServerResponse(head, requestID: metadata.id, date: date)
     }
 
     /// Counts and logs a response.
     func count(
         _ status: HTTPStatus,
         bytes: Int,
-        _ metadata: RequestMetadata,
+        _ metadata: borrowing RequestMetadata,
         to socket: ClientSocket
     ) {
         counters.add(status)

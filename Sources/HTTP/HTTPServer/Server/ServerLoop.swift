@@ -37,8 +37,7 @@ final class ServerLoop {
     var waitCounts: WaitCounts { mailbox.waitCounts }
     /// `nil` if requests are routed.
     let sole: SoleHandler?
-    /// The storage for the events of one connection with HTTP/2 after the other.
-    var events: [HTTP2Connection.Event] = []
+    let spareContent = SpareContent()
     /// Sessions with a parked request or a stream, by topic.
     var waiting: [TopicWaiters] = []
     var round = WakeQueue()

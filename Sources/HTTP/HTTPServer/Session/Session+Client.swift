@@ -124,13 +124,15 @@ extension Session: Client, TurnHandler {
 extension Session {
     var listener: (any ClientListener)? { exchange?.listener }
 
-    func begin(_ reply: consuming StreamedReply, _ metadata: RequestMetadata) -> ServerEffect {
+    func begin(_ reply: consuming StreamedReply, _ metadata: consuming RequestMetadata)
+        -> ServerEffect
+    {
         switch consume reply {
         case .now(let response):
             return respond(response, metadata)
         case .attach(let timeout, let listener):
             exchange = StreamedRequest(listener, timeout: timeout, at: now)
-            exchangeMetadata = metadata
+            exchangeMetadata = consume metadata
             listener.begin(with: self)
             return .wait
         }

@@ -210,9 +210,9 @@ final class Session: ServedConnection, DeadlineHandler {
         if connection.peerHasEnded, endsWithClient { return close(.closed) }
         let state = connection.endTurn(&server.buffers)
         count(state)
-        if state.demand.ending == .both { return close(ClientEnd(state, of: connection)) }
+        if case .both = state.demand.ending { return close(ClientEnd(state, of: connection)) }
         do throws(Errno) {
-            if state.demand.ending == .sending { try socket.endWriting() }
+            if case .sending = state.demand.ending { try socket.endWriting() }
             try socket.watch(reads: state.demand.reads, writes: state.demand.writes)
         } catch {
             return close(ClientEnd(error))
@@ -309,7 +309,7 @@ final class Session: ServedConnection, DeadlineHandler {
         requestNumber += 1
         let metadata: RequestMetadata = server.begin(head, at: sole)
         let request = Request(head, nil, body: [], id: metadata.id, from: source)
-        return begin(sole.handler(request, remote), metadata)
+        return begin(sole.handler(request, remote), consume metadata)
     }
 
     private func request(_ dispatch: RoutedRequest, _ body: [UInt8], _ metadata: RequestMetadata)

@@ -36,17 +36,18 @@ final class WebClient: Sendable {
     func fetch(_ method: HTTPMethod, _ address: WebTarget, body: [UInt8]? = nil)
         async throws(OrderFailure) -> Reply
     {
-        var request = ClientRequest(method, address.target, fields: ["User-Agent": agent])
-        if let body {
-            request.fields.append(.contentType, "application/jose+json")
-            request.length = .known(body.count)
-        }
         let client = try client(for: address.server)
         let (results, end) = AsyncStream<Result<Reply, OrderFailure>>.makeStream()
-        let collector = ReplyCollector(of: address.server.authority)
-        let running = client.request(request) { events in
-            for event in events { if let result = collector.take(event) { end.yield(result) } }
+        let collector = ReplyCollector(of: address.server.authority) { end.yield($0) }
+        let make: @Sendable () -> ClientRequest = { [agent] in
+            let request = ClientRequest(method, address.target, fields: ["User-Agent": agent])
+            if let body {
+                request.add(.contentType, "application/jose+json")
+                request.length = .known(body.count)
+            }
+            return request
         }
+        let running = client.request(make, for: collector)
         defer { withExtendedLifetime(client) { running.cancel() } }
         if let body {
             running.write(body)
@@ -75,36 +76,44 @@ final class WebClient: Sendable {
     }
 }
 
-/// Makes a whole reply of the events of one request.
-private final class ReplyCollector: Sendable {
+/// Collects the response to one request, and reports it whole.
+private final class ReplyCollector: RemoteListener {
+    typealias Report = @Sendable (Result<WebClient.Reply, OrderFailure>) -> Void
+
     private let server: String
+    private let report: Report
     private let reply = Mutex(WebClient.Reply())
 
-    init(of server: String) { self.server = server }
+    init(of server: String, _ report: @escaping Report) {
+        self.server = server
+        self.report = report
+    }
 
     func failure(_ reason: String) -> OrderFailure {
         OrderFailure(.unavailable, "\(server): \(reason)")
     }
 
-    /// Returns the result once there is one.
-    func take(_ event: UpstreamEvent) -> Result<WebClient.Reply, OrderFailure>? {
-        reply.withLock { reply in
-            switch event {
-            case .head(let head, _):
-                reply.status = Int(head.status.code)
-                reply.fields = head.fields
-            case .body(let bytes):
-                reply.body += bytes
-                if reply.body.count > ACMEResponse.bodyLimit {
-                    return .failure(OrderFailure(.malformed, "\(server): its response is too long"))
-                }
-            case .end: return .success(reply)
-            case .failed(.unreachable(let reason)): return .failure(failure(reason))
-            case .failed(.connectTimeout): return .failure(failure("it accepts no connection"))
-            case .failed: return .failure(failure("it gives no complete response"))
-            case .interim, .taken: break
-            }
-            return nil
+    func upstreamSent(_ head: ResponseHead, body: BodyLength?) {
+        let begun = WebClient.Reply(status: Int(head.status.code), fields: head.fields)
+        reply.withLock { $0 = begun }
+    }
+
+    func upstreamSent(_ content: borrowing Span<UInt8>) {
+        let count: Int = reply.withLock { reply in
+            reply.body.append(contentsOf: content)
+            return reply.body.count
+        }
+        guard count > ACMEResponse.bodyLimit else { return }
+        report(.failure(OrderFailure(.malformed, "\(server): its response is too long")))
+    }
+
+    func upstreamEnded(trailers: HeaderFields) { report(.success(reply.withLock { $0 })) }
+
+    func upstreamFailed(_ error: UpstreamError) {
+        switch error {
+        case .unreachable(let reason): report(.failure(failure(reason)))
+        case .connectTimeout: report(.failure(failure("it accepts no connection")))
+        default: report(.failure(failure("it gives no complete response")))
         }
     }
 }

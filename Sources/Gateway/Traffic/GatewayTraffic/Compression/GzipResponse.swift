@@ -78,8 +78,7 @@ final class GzipResponse: ClientListener, ClientWrapper {
     var directSocket: Int32? { nil }
 
     func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
-        var head: ResponseHead = head
-        guard prepare(&head, length: content.count), let encoder = encoder.take() else {
+        guard prepare(head, length: content.count), let encoder = encoder.take() else {
             return takeClient()?.respond(head, content: content) ?? ()
         }
         let compressed: [UInt8] = encoder.gzip.compress(Array(content)[...], .finish)
@@ -87,8 +86,7 @@ final class GzipResponse: ClientListener, ClientWrapper {
     }
 
     func begin(_ head: ResponseHead) -> Bool {
-        var head: ResponseHead = head
-        if prepare(&head, length: head.length) { head.length = nil }
+        if prepare(head, length: head.length) { head.length = nil }
         return passOn(head)
     }
 
@@ -112,7 +110,7 @@ final class GzipResponse: ClientListener, ClientWrapper {
         GzipQueue.of(loop).add(self)
     }
 
-    private func prepare(_ head: inout ResponseHead, length: Int?) -> Bool {
+    private func prepare(_ head: ResponseHead, length: Int?) -> Bool {
         let status: HTTPStatus = head.status
         return wish.apply(to: &head.fields, status, length: length) {
             if !isHead { encoder = GzipQueue.of(loop).makeEncoder() }

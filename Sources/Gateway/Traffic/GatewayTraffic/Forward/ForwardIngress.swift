@@ -28,7 +28,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
     private let connections: ForwardedConnections
     private let key: Affinity?
     private var record: RequestRecord
-    private var history = AttemptHistory(.other, target: "")
+    private var history = AttemptHistory(.other, targetHash: 0)
     private var current: (attempt: ServiceRoute.Attempt, call: CallHandle)?
     private let route: ServiceRoute
     private var permit: StreamLimit.Permit?

@@ -18,15 +18,13 @@ struct ApplicationUse: ~Copyable {
     private let caller: String
     private let backend: ProxyBackend
     private let streams: StreamLimit.Share
-    /// `nil` without an instance, as is `open`.
-    private let application: Application?
+    /// `nil` without an instance.
     private let open: Application.OpenRequest?
     private var permit: StreamLimit.Permit?
     /// How the application and the client see its address; `nil` behind a public listener.
     @Rare private var addresses: ApplicationAddress?
     /// `nil` before the response, and once it has been passed on.
     private var head: ResponseHead?
-    private(set) var isWithholding: Bool = false
     private var hasPassed: Bool = false
     private var content: [UInt8] = []
     /// Bytes of content to wait for, so that a short response goes on in one piece.
@@ -42,7 +40,6 @@ struct ApplicationUse: ~Copyable {
         self.caller = caller
         backend = request.application.backend
         streams = request.application.streams
-        application = request.application
         open = consume request
     }
 
@@ -50,9 +47,17 @@ struct ApplicationUse: ~Copyable {
         self.caller = caller
         self.backend = backend
         streams = backend.streams.share(of: .instances(of: service.text))
-        application = nil
         open = nil
     }
+
+    private var application: Application? {
+        switch open {
+        case .some(let open): open.application
+        case .none: nil
+        }
+    }
+
+    var isWithholding: Bool { head != nil }
 
     /// The close of an application that is being stopped proves no complete body.
     var mayEndEarly: Bool { endsWithClose && application?.isStopping == true }
@@ -63,11 +68,12 @@ struct ApplicationUse: ~Copyable {
     }
 
     /// Sends what the backend admits of the request.
-    mutating func send(_ head: consuming ClientRequest, for exchange: Exchange) throws(ProxyRefusal)
+    mutating func send(_ head: ClientRequest, for exchange: Exchange) throws(ProxyRefusal)
         -> any Transport
     {
         backend.counts.served.increment()
-        if let address = try backend.admit(&head, from: caller) { addresses = address }
+        let (head, address) = try backend.admit(head, from: caller)
+        if let address { addresses = address }
         permit = streams.admit()
         guard permit != nil else {
             backend.counts.broken.increment()
@@ -93,16 +99,17 @@ struct ApplicationUse: ~Copyable {
     ) {
         application?.responded(at: now)
         let isUpgrade: Bool = received.status == .switchingProtocols
-        var proxied: ResponseHead = received
-        proxied.dropHopByHop()
-        if let addresses { addresses.translateResponse(&proxied.fields) }
-        if isUpgrade, let chosen = received[.upgrade] { proxied.fields.append(.upgrade, chosen) }
-        (head, isWithholding) = (proxied, true)
+        let chosen: String? = isUpgrade ? received[.upgrade] : nil
         endsWithClose = body == nil && !received.fields.upgradesToWebSocket
         if case .bytes(let count) = body, count <= TransportLimits.shortBytes { awaited = count }
-        guard let reader, body != BodyLength.none || isUpgrade else { return }
-        ending = StreamEnding(received.status, received.fields, to: reader)
-        if ending != nil { application?.noteStream() }
+        if let reader, body != BodyLength.none || isUpgrade {
+            ending = StreamEnding(received.status, received.fields, to: reader)
+            if ending != nil { application?.noteStream() }
+        }
+        received.dropHopByHop()
+        if let addresses { addresses.translateResponse(&received.fields) }
+        if let chosen { received.fields.append(.upgrade, chosen) }
+        head = received
     }
 
     /// Keeps a copy of content; but if it is all of a short response, returns the head instead.
@@ -111,7 +118,7 @@ struct ApplicationUse: ~Copyable {
             content.append(contentsOf: piece)
             return nil
         }
-        (hasPassed, isWithholding) = (true, false)
+        hasPassed = true
         return head.take()
     }
 
@@ -123,8 +130,8 @@ struct ApplicationUse: ~Copyable {
     }
 
     mutating func takeWithheld() -> (ResponseHead, content: [UInt8], isWhole: Bool)? {
-        guard isWithholding, let head = head.take() else { return nil }
-        (hasPassed, isWithholding) = (true, false)
+        guard let head = head.take() else { return nil }
+        hasPassed = true
         let content: [UInt8] = exchange(&content, with: [])
         return (head, content, awaited > 0 && content.count == awaited)
     }

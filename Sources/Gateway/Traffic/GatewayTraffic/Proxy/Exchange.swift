@@ -39,10 +39,10 @@ final class Exchange {
     var held: Int { state.transport?.held ?? 0 }
     var hasWholeBody: Bool { state.body.hasEnded }
 
-    /// Takes the request of a client of this node; `wanted` are the bytes that it may send unasked.
-    func open(_ head: consuming ClientRequest, from ingress: consuming Ingress, wanted: Int = 0) {
-        state.body = RequestBody(of: head, wanted: wanted, limit: ingress.frontend.policy?.maxBody)
-        state.head = consume head
+    /// Takes the request of a client of this node.
+    func open(_ head: ClientRequest, _ body: RequestBody, from ingress: consuming Ingress) {
+        state.body = body
+        state.head = head
         state.ingress = consume ingress
         state.reply = .awaited
     }
@@ -78,8 +78,7 @@ final class Exchange {
     private func send() throws(TransportFailure) {
         state.use = try state.ingress?.admitHere()
         do throws(ProxyRefusal) { try sendHere() } catch { throw .refused(error) }
-        if state.use == nil {
-            let head: ClientRequest = state.head
+        if state.use == nil, let head = state.head {
             state.transport = try state.ingress?.call(head, for: self)
         }
         guard state.body.hasContent else { return }
@@ -89,10 +88,9 @@ final class Exchange {
 
     /// Sends the head to the application that has admitted the attempt, if one has.
     private func sendHere() throws(ProxyRefusal) {
-        guard state.use != nil else { return }
-        let head: ClientRequest = state.head
+        guard state.use != nil, let head = state.head else { return }
         do {
-            state.transport = try state.use?.send(consume head, for: self)
+            state.transport = try state.use?.send(head, for: self)
         } catch {
             state.use = nil
             throw error
@@ -138,7 +136,7 @@ final class Exchange {
     // MARK: The response
 
     /// Lets the ingress change and note the head; returns `nil` if the client has left.
-    private func client(for head: inout ResponseHead) -> (any Client)? {
+    private func client(for head: ResponseHead) -> (any Client)? {
         guard let client = state.client, client.departure == nil else {
             let departure: ClientEnd? = state.client?.departure
             if departure != nil { state.ingress?.record.leave(departure) }
@@ -146,27 +144,30 @@ final class Exchange {
             return nil
         }
         state.reply = .begun
-        state.ingress?.prepare(&head)
+        state.ingress?.prepare(head)
         return client
     }
 
-    private func respond(_ head: consuming ResponseHead, content: borrowing Span<UInt8>) {
-        guard let client = client(for: &head) else { return }
+    private func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
+        guard let client = client(for: head) else { return }
         state.ingress?.record.bytesOut = content.count
         state.answered = state.client.take()
         client.respond(head, content: content)
     }
 
     /// Passes on a head whose content follows.
-    func respond(_ head: consuming ResponseHead) {
+    func respond(_ head: ResponseHead) {
+        guard let request = state.head else { return }
         let isUpgrade: Bool = head.status == .switchingProtocols
         // A member with 0.4.0 passes every 101 on.
-        guard !isUpgrade || UpgradeOffer(state.head[.upgrade])?.isAccepted(by: head.fields) == true
+        guard !isUpgrade || UpgradeOffer(request[.upgrade])?.isAccepted(by: head.fields) == true
         else { return fail(.unwantedUpgrade) }
-        let (reader, isStream) = (StreamEnding.Client(of: state.head), head.isStream)
+        let (reader, isStream) = (StreamEnding.Client(of: request), head.isStream)
         let download: Download? = state.ingress?.follow(head, to: reader)
         if isUpgrade, head.fields.upgradesToWebSocket { state.closeFrame = WebSocketClose() }
-        guard let client = client(for: &head) else { return }
+        guard let client = client(for: head) else { return }
+        let hasContent: Bool =
+            head.status.allowsContent && request.method != .head && head.length != 0
         if isUpgrade {
             state.reply = .upgraded
             state.body.upgrade()
@@ -175,8 +176,6 @@ final class Exchange {
         }
         guard client.begin(head) else {
             state.answered = state.client.take()
-            let hasContent: Bool =
-                head.status.allowsContent && state.head.method != .head && head.length != 0
             return hasContent ? finish() : ()
         }
         if isStream, reader == .eventSource { state.reply = .events }
@@ -201,8 +200,8 @@ final class Exchange {
         state.transport = nil
         endAttempt()
         let shown: HeaderFields =
-            trailers.isEmpty
-            ? trailers : state.ingress?.frontend.responseTrailers(trailers) ?? trailers
+            !trailers.isEmpty && state.ingress?.site != nil
+            ? trailers.without(SiteView.hidden) : trailers
         // The instance is free, while the client may need the spool for long.
         if state.download?.spools(end: shown) == true {
             return state.ingress?.leaveInstance() ?? ()
@@ -240,14 +239,15 @@ final class Exchange {
         endAttempt()
         let unsent: Int = state.download?.close() ?? 0
         state.ingress?.finish(withoutBytes: unsent)
+        let head: ClientRequest? = state.head.take()
         state = ExchangeState()
-        pool.takeBack(self)
+        pool.takeBack(self, consume head)
     }
 }
 
 /// The calls of the client.
 extension Exchange: ClientListener {
-    var outlivesClient: Bool { state.ingress?.frontend.policy != nil }
+    var outlivesClient: Bool { state.ingress?.site != nil }
     /// A body passes within the kernel once it is too large to be kept for another attempt.
     var requestSocket: Int32? {
         state.ingress?.failover.isRepeatable == true ? nil : state.transport?.requestSocket
@@ -297,11 +297,11 @@ extension Exchange: ClientListener {
 
     /// Ends the attempt, but for a visitor only when the application has what was sent.
     func clientLeft(_ departure: ClientDeparture) {
-        guard state.reply != .over else { return }
+        guard let method = state.head?.method else { return }
         guard state.leave(departure) else { return finish() }
         loop.wait(
             until: { self.state.transport?.hasDelivered != false },
-            atMost: TransportLimits.lingerTime(of: state.head.method),
+            atMost: TransportLimits.lingerTime(of: method),
             then: finish
         )
     }
@@ -320,7 +320,7 @@ extension Exchange: UpstreamListener, DeadlineHandler {
     func upstreamSent(interim head: ResponseHead) {}
 
     func upstreamSent(_ head: ResponseHead, body: BodyLength?) {
-        let reader: StreamEnding.Client? = head.isStream ? StreamEnding.Client(of: state.head) : nil
+        let reader: StreamEnding.Client? = head.isStream ? state.head.map { .init(of: $0) } : nil
         state.use?.withhold(head, body, for: reader, at: loop.now)
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HTTP1
 import Reactor
 import ServiceRouting
 import Synchronization
@@ -11,18 +12,25 @@ final class ExchangePool: LoopGuest {
 
     private(set) var all: [Exchange?] = []
     private var free: [Int] = []
+    private var heads: [ClientRequest] = []
+    private let loop: EventLoop
 
-    /// An exchange for a new request on the calling loop, which `loops` search from now on.
-    static func exchange(among loops: TrafficLoops) -> Exchange {
+    private init(on loop: EventLoop) { self.loop = loop }
+
+    static var ofThisLoop: ExchangePool {
         guard let loop = EventLoop.current else { preconditionFailure("a request outside a loop") }
-        if let pool = loop.guest(Self.self) { return pool.take(on: loop, loops) }
-        let pool = ExchangePool()
+        if let pool = loop.guest(Self.self) { return pool }
+        let pool = ExchangePool(on: loop)
         loop.host(pool)
-        return pool.take(on: loop, loops)
+        return pool
     }
 
-    /// Reuses an exchange only if nothing else refers to it, such as a timer of its last request.
-    private func take(on loop: EventLoop, _ loops: TrafficLoops) -> Exchange {
+    func emptyHead() -> ClientRequest { heads.popLast() ?? ClientRequest() }
+
+    /// An exchange for a new request, which `loops` search from now on.
+    ///
+    /// One is reused only if nothing else refers to it, such as a timer of its last request.
+    func exchange(among loops: TrafficLoops) -> Exchange {
         let number: Int = free.popLast() ?? all.count
         if number == all.count { all.append(nil) }
         if isKnownUniquelyReferenced(&all[number]), let spare = all[number] { return spare }
@@ -32,13 +40,18 @@ final class ExchangePool: LoopGuest {
         return exchange
     }
 
-    func takeBack(_ exchange: Exchange) {
+    /// Keeps the head too, unless something else refers to it.
+    func takeBack(_ exchange: Exchange, _ head: consuming ClientRequest?) {
         guard exchange.number < all.count else { return }
+        if isKnownUniquelyReferenced(&head), heads.count < Self.spareLimit, let head {
+            head.removeAll()
+            heads.append(head)
+        }
         if free.count >= Self.spareLimit { all[exchange.number] = nil }
         free.append(exchange.number)
     }
 
-    func loopEnds() { (all, free) = ([], []) }
+    func loopEnds() { (all, free, heads) = ([], [], []) }
 }
 
 /// The loops that carry a node's requests and forwarded connections.

@@ -18,7 +18,8 @@ struct ExchangeState: ~Copyable {
         case over
     }
 
-    var head = ClientRequest(.get, "", fields: HeaderFields())
+    /// `nil` between two requests.
+    var head: ClientRequest?
     var body = RequestBody()
     var reply: Reply = .over
     /// `nil` for the request of another member, whose node does that part.
@@ -44,19 +45,20 @@ struct ExchangeState: ~Copyable {
     }
 
     func finishBody(with trailers: HeaderFields) {
-        guard !body.isRefused else { return }
+        guard !body.isRefused, let head else { return }
         transport?.finish(trailers: use == nil ? trailers : trailers.trailers(after: head.fields))
     }
 
     /// Notes that the client has gone; returns whether the application should still get the rest.
     mutating func leave(_ departure: ClientDeparture) -> Bool {
+        guard let head else { return false }
         client = nil
         self.departure = departure
         ingress?.leave(departure.end, isFailure: reply != .upgraded)
-        let isSafe: Bool = head.length == .none && head.method.isIdempotent
+        let isSafe: Bool = !head.hasBody && head.method.isIdempotent
         // Another member may have moved a safe request to the next instance.
         let isWithdrawn: Bool =
-            ingress == nil ? isSafe : departure.end == .cancelled && head.length == .none
+            ingress == nil ? isSafe : departure.end == .cancelled && !head.hasBody
         // Only a visitor's request has a host.
         return reply == .awaited && head.contains(.host) && departure.end.sparesRequest
             && !isWithdrawn

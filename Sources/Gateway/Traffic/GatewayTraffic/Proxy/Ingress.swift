@@ -22,7 +22,7 @@ struct Ingress: ~Copyable {
     }
 
     let proxy: RequestProxy
-    let frontend: any Frontend
+    private let entrance: Entrance
     var record: RequestRecord
     var failover: Failover
     private let request: Request
@@ -36,21 +36,24 @@ struct Ingress: ~Copyable {
 
     init(
         _ request: consuming Request,
-        _ frontend: any Frontend,
+        _ entrance: Entrance,
         _ record: consuming RequestRecord,
         _ failover: consuming Failover,
         of proxy: RequestProxy
     ) {
         ticket = proxy.openRequests.add(
             request.head.method,
-            from: frontend.policy == nil ? .programs : .visitors
+            from: entrance.site == nil ? .programs : .visitors
         )
         self.request = request
-        self.frontend = frontend
+        self.entrance = entrance
         self.record = record
         self.failover = failover
         self.proxy = proxy
     }
+
+    /// `nil` unless the client is a visitor.
+    var site: SiteView? { entrance.site }
 
     // MARK: Attempts
 
@@ -159,14 +162,17 @@ struct Ingress: ~Copyable {
     /// Notes a response whose content follows; returns its download if a spool may take that.
     mutating func follow(_ head: ResponseHead, to reader: StreamEnding.Client) -> Download? {
         ticket.follow(head, to: reader)
-        return frontend.policy?.buffers == true && !head.isStream ? Download(watching: head) : nil
+        return site?.policy.buffers == true && !head.isStream ? Download(watching: head) : nil
     }
 
     /// Changes the head for the client, and notes it.
-    mutating func prepare(_ head: inout ResponseHead) {
+    mutating func prepare(_ head: ResponseHead) {
         record.status = Int(head.status.code)
         record.respond(attemptedAt: failover.attempt?.start, isStream: head.isStream, proxy.monitor)
-        frontend.prepare(&head, to: request, home: { failover.home }, relay: { relay })
+        switch entrance {
+        case .site(let view): view.prepare(head, to: request) { failover.home }
+        case .api(let view): view.prepare(head, home: failover.home, relay: relay)
+        }
         failover.responded(head.status, at: record.response?.at ?? MonotonicClock.now)
     }
 
@@ -187,7 +193,7 @@ struct Ingress: ~Copyable {
         proxy.counts.failed.increment()
         record.fail(with: problem)
         guard isAwaited else { return nil }
-        let response: Response = frontend.response(for: problem, to: request)
+        let response: Response = site?.response(for: problem, to: request) ?? problem.response
         record.status = Int(response.status.code)
         return response
     }
@@ -202,7 +208,7 @@ struct Ingress: ~Copyable {
     mutating func finish(withoutBytes unsent: Int) {
         failover.end()
         record.bytesOut -= unsent
-        if proxy.monitor.isLogging { record.describe(request, at: frontend) }
+        if proxy.monitor.isLogging { record.describe(request, at: site) }
         proxy.monitor.note(record)
     }
 }

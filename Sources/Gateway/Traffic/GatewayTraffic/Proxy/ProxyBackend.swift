@@ -94,18 +94,21 @@ package final class ProxyBackend: Sendable {
 
     package func stop() { thread.stop() }
 
-    /// Makes of `request` the one for the application, or throws why `caller` may not make it.
+    /// Returns the request for the application, or throws why `caller` may not make it.
     ///
-    /// - Returns: how the application and the client see its address; `nil` for a visitor.
-    func admit(_ request: inout ClientRequest, from caller: String) throws(ProxyRefusal)
-        -> ApplicationAddress?
+    /// `sent` stays as it is, for another attempt. The address is the one under which the
+    /// application and the client see it; `nil` for a visitor.
+    func admit(_ sent: ClientRequest, from caller: String) throws(ProxyRefusal)
+        -> (request: ClientRequest, address: ApplicationAddress?)
     {
         guard let upstream else {
             throw counted(
                 ProxyRefusal(.noUpstream, "It has no application; start its pingd with --upstream.")
             )
         }
-        if !settings.methods.isEmpty || !settings.paths.isEmpty { try restrict(&request) }
+        guard needsChange(sent) else { return (sent, nil) }
+        let request: ClientRequest = sent.copy()
+        try restrict(request)
         // Only a public listener proxies `Host`. Its visitors must not learn this node's name from
         // an application that shows its requests.
         let isPublic: Bool = request.contains(.host)
@@ -129,18 +132,25 @@ package final class ProxyBackend: Sendable {
         request.dropHopByHop()
         request.drop(.answered | .betweenNodes | (keepsHost ? .none : .host))
         request.dropForgeries(isFromProxy: true, mayChangePath: !isPublic && settings.paths.isEmpty)
-        if !isPublic, caller != name { request.added.append(.via, via) }
+        if !isPublic, caller != name { request.add(.via, via) }
         address?.translateRequest(&request.fields)
         if address?.publicAddress.prefix.isEmpty == true { request.fields.remove(.forwardedPrefix) }
-        if let host { request.added.append(.host, host) }
-        if let offer { request.added.append(.upgrade, offer.text) }
+        if let host { request.add(.host, host) }
+        if let offer { request.add(.upgrade, offer.text) }
         // The bytes of the other protocol are no body.
         if request.isUpgrade { request.length = .none }
-        return address
+        return (request, address)
+    }
+
+    /// False for most requests of visitors, which their listener has made ready.
+    private func needsChange(_ request: ClientRequest) -> Bool {
+        !settings.methods.isEmpty || !settings.paths.isEmpty || !request.containsOnce(.host)
+            || !request.isFiltered || request.mayHave(.answered | .betweenNodes)
+            || request.isUpgrade || request.logsInConnection || request.contains(.forwardedPrefix)
     }
 
     /// Throws unless the method and the path are allowed.
-    private func restrict(_ request: inout ClientRequest) throws(ProxyRefusal) {
+    private func restrict(_ request: ClientRequest) throws(ProxyRefusal) {
         guard settings.methods.isEmpty || settings.methods.contains(request.method.name) else {
             let sentence: String = "It does not allow the method \(request.method.name)"
             throw counted(ProxyRefusal(forbidding: .method, sentence))

@@ -20,36 +20,30 @@ package struct ProxyHead: Sendable {
         viaHTTP11 = "1.1 \(token)"
     }
 
-    /// Returns the head that is proxied to the member.
+    /// Fills the empty `head` for the member; throws if the request must not be proxied.
     ///
-    /// - Parameters:
-    ///   - request: the client's request.
-    ///   - target: what it asks for.
-    ///   - hidesToken: whether to remove `Authorization`, which holds a token for this node.
-    /// - Returns: the request with changed header fields; with `Upgrade` if its connection is to go
-    ///   over to another protocol.
-    /// - Throws: if the request must not be proxied.
-    func request(
+    /// `hidesToken` removes `Authorization`, which then holds a token for this node.
+    func pass(
         _ request: Request,
         at target: ApplicationTarget,
-        hidesToken: Bool
-    ) throws(Problem) -> ClientRequest {
+        hidesToken: Bool,
+        into head: ClientRequest
+    ) throws(Problem) {
         guard !hasPassed(request.fields) else { throw .proxyLoop }
-        var head = ClientRequest(
-            passing: request.head,
-            to: request.rawQuery.map { target.path + "?" + $0 } ?? target.path
-        )
+        head.pass(request.head)
+        head.target = request.rawQuery.map { target.path + "?" + $0 } ?? target.path
         // `Forwarded` names the host.
         head.drop(.host | .answered | .forwarding | .betweenNodes)
         let earlier = ForwardedAddress(request)
         head.dropForgeries(isFromProxy: earlier.isBelieved, mayChangePath: earlier.isBelieved)
         if hidesToken, head.contains(.authorization) { head.fields.remove(.authorization) }
-        head.added.reserve(320)
-        head.added.append(.via, request.version == .http10 ? viaHTTP10 : viaHTTP11)
-        addAddresses(request, target.address, after: earlier, to: &head.added)
-        if !head.contains(.requestID) { head.added.append(.requestID, request.id) }
+        var own = HeaderFields()
+        own.reserve(320)
+        own.append(.via, request.version == .http10 ? viaHTTP10 : viaHTTP11)
+        addAddresses(request, target.address, after: earlier, to: &own)
+        if !head.contains(.requestID) { own.append(.requestID, request.id) }
+        head.add(own)
         head.addUpgrade(of: request.head)
-        return head
     }
 
     /// Whether `Via` names this node (RFC 9110 §7.6.3).
@@ -97,33 +91,15 @@ package struct ProxyHead: Sendable {
 }
 
 extension ClientRequest {
-    /// A client's request as an intermediary passes it on, before the filters of its listener.
-    init(passing request: borrowing RequestHead, to target: consuming String) {
-        let length: Length =
-            switch request.length {
-            case .none: .none
-            case .bytes(let count): .known(count)
-            case .chunked: .chunked
-            }
-        self.init(
-            request.method,
-            target,
-            fields: request.fields,
-            length: length,
-            expectsContinue: request.expectsContinue
-        )
-        dropHopByHop()
-    }
-
     /// Completes the head with the request's wish for another protocol.
     ///
     /// A server may ignore the wish (RFC 9110 §7.8), and this one does if the request has a body,
     /// and for HTTP/2, which every client can do without.
-    mutating func addUpgrade(of request: RequestHead) {
-        guard let offer = UpgradeOffer(request.fields.wantedUpgrade), request.version == .http11,
-            length == .none
+    func addUpgrade(of request: RequestHead) {
+        guard request.fields.contains(.upgrade), request.version == .http11, length == .none,
+            let offer = UpgradeOffer(request.fields.wantedUpgrade)
         else { return }
-        added.append(.upgrade, offer.text)
+        add(.upgrade, offer.text)
         // The bytes of the other protocol are the body.
         (isUpgrade, length) = (true, .chunked)
     }

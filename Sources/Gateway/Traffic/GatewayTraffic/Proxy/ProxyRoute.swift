@@ -86,7 +86,7 @@ package struct ProxyRoute: Sendable {
         return proxy.serve(
             request,
             client,
-            frontend: frontend(request, below: 2),
+            at: entrance(request, below: 2),
             to: .member(name)
         )
     }
@@ -98,7 +98,7 @@ package struct ProxyRoute: Sendable {
         try checkScope(request)
         let service = try service(of: request)
         if let folder = Self.folder(wantedBy: request) { return .now(folder) }
-        return proxy.serve(request, client, frontend: frontend(request, below: 3), to: service)
+        return proxy.serve(request, client, at: entrance(request, below: 3), to: service)
     }
 
     private func toHost(
@@ -108,7 +108,7 @@ package struct ProxyRoute: Sendable {
         proxy.serve(
             request,
             client,
-            frontend: frontend(request, below: 0),
+            at: entrance(request, below: 0),
             to: try service(of: request)
         )
     }
@@ -124,9 +124,9 @@ package struct ProxyRoute: Sendable {
         return .service(proxy.traffic.route(to: try roster.servicesSoFar.service(named: text).name))
     }
 
-    private func frontend(_ request: Request, below segments: Int) -> ProxyFrontend {
+    private func entrance(_ request: Request, below segments: Int) -> Entrance {
         let target = ApplicationTarget(request, below: segments)
-        return ProxyFrontend(heads: heads, target: target, hidesToken: takesTokens())
+        return .api(ProxyView(heads: heads, target: target, hidesToken: takesTokens()))
     }
 
     private func checkScope(_ request: Request) throws(Problem) {
@@ -152,8 +152,8 @@ package struct ProxyRoute: Sendable {
     }
 }
 
-/// Shows an application to clients of the API, who may know the members.
-final class ProxyFrontend: Frontend {
+/// Shows an application to one request of the API, whose client may know the members.
+final class ProxyView: Sendable {
     private let heads: ProxyHead
     private let target: ApplicationTarget
     private let hidesToken: Bool
@@ -164,32 +164,20 @@ final class ProxyFrontend: Frontend {
         self.hidesToken = hidesToken
     }
 
-    var policy: SitePolicy? { nil }
-
-    func forwardedClient(of request: Request) -> String? { nil }
-
-    func head(of request: Request) throws(Problem) -> ClientRequest {
-        try heads.request(request, at: target, hidesToken: hidesToken)
+    func pass(_ request: Request, into head: ClientRequest) throws(Problem) {
+        try heads.pass(request, at: target, hidesToken: hidesToken, into: head)
     }
 
     func key(of request: Request) -> Affinity? {
         request.fields[Failover.keyField].flatMap { $0.isEmpty ? nil : .owner(Ownership(of: $0)) }
     }
 
-    func prepare(
-        _ head: inout ResponseHead,
-        to request: Request,
-        home: () -> InstanceKey?,
-        relay: () -> String?
-    ) {
+    /// Names the member that this node has chosen, and the `relay` through which the response came.
+    func prepare(_ head: ResponseHead, home: InstanceKey?, relay: String?) {
         var fields: HeaderFields = head.fields
         heads.translate(&fields, ofResponseTo: target)
-        if let instance = home() { fields.nameMember(instance.member) }
-        fields.nameDetour(through: relay())
+        if let home { fields.nameMember(home.member) }
+        fields.nameDetour(through: relay)
         head.fields = fields
     }
-
-    func responseTrailers(_ trailers: HeaderFields) -> HeaderFields { trailers }
-
-    func response(for problem: Problem, to request: Request) -> Response { problem.response }
 }

@@ -18,7 +18,7 @@ struct PublicAddress: Equatable, Sendable {
     var prefix: String
 
     /// The address that the other node has told; `nil` if that is an older pingd.
-    init?(forwardedIn head: borrowing ClientRequest) {
+    init?(forwardedIn head: ClientRequest) {
         guard let prefix = head[.forwardedPrefix] else { return nil }
         self.prefix = prefix
         authority = head[.forwardedHost] ?? ""

@@ -15,6 +15,8 @@ struct Rare<Value: Blank> {
 
     init() {}
 
+    var isSet: Bool { box != nil }
+
     var wrappedValue: Value {
         @inline(__always) get { box?.value ?? Value() }
         set { box = Box(newValue) }

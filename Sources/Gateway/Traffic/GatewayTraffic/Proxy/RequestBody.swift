@@ -28,14 +28,15 @@ struct RequestBody {
 
     init() {}
 
-    init(of head: borrowing ClientRequest, wanted: Int, limit: Int?) {
-        hasContent = head.length != .none
+    /// `wanted` are the bytes that the client may send unasked.
+    init(of head: ClientRequest, wanted: Int, limit: Int?) {
+        hasContent = head.hasBody
         self.wanted = wanted
         self.limit = head.isUpgrade ? .max : limit ?? .max
         phase =
             if head.isUpgrade {
                 .awaitingUpgrade
-            } else if head.length == .none {
+            } else if !hasContent {
                 .ended
             } else {
                 head.expectsContinue ? .awaitingContinue : .flowing

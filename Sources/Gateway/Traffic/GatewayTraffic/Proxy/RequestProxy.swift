@@ -10,37 +10,24 @@ import Memberlist
 import Reactor
 import ServiceRouting
 
-/// How a listener shows an application to its clients.
-protocol Frontend: AnyObject, Sendable {
-    /// `nil` unless the clients are visitors of a public site.
-    var policy: SitePolicy? { get }
+/// Where a request has come in, with what its listener changes in heads.
+enum Entrance: Sendable {
+    case site(SiteView)
+    case api(ProxyView)
 
-    /// The client's IP address as a trusted proxy has given it.
-    func forwardedClient(of request: Request) -> String?
-    /// The head for the application; throws if the request must not be proxied.
-    func head(of request: Request) throws(Problem) -> ClientRequest
-    /// The instance that a sticky request wants.
-    func key(of request: Request) -> Affinity?
-    /// Changes the head for the client.
-    ///
-    /// - `home`: the instance that the client should come back to, if this node has chosen one.
-    /// - `relay`: the third member through which the response has come.
-    func prepare(
-        _ head: inout ResponseHead,
-        to request: Request,
-        home: () -> InstanceKey?,
-        relay: () -> String?
-    )
-    func responseTrailers(_ trailers: HeaderFields) -> HeaderFields
-    func response(for problem: Problem, to request: Request) -> Response
+    var site: SiteView? { if case .site(let site) = self { site } else { nil } }
 }
 
 /// Begins the requests of all listeners to applications.
 package final class RequestProxy: Sendable {
     enum Destination: Sendable {
         /// The application that this member has as its upstream.
-        case member(String)
+        indirect case member(String)
         case service(ServiceRoute)
+
+        var series: TrafficSeries? {
+            if case .service(let route) = self { route.series } else { nil }
+        }
     }
 
     /// The field that tells the instance's node whose login a request is a step of.
@@ -83,98 +70,98 @@ package final class RequestProxy: Sendable {
         self.services = services
     }
 
-    func timeout(of policy: SitePolicy?) -> Duration {
-        policy?.timeout.map { $0 + Self.timeoutMargin } ?? timeout
+    func timeout(of site: SiteView?) -> Duration {
+        site?.policy.timeout.map { $0 + Self.timeoutMargin } ?? timeout
     }
 
     func serve(
         _ request: Request,
         _ client: RemoteClient,
-        frontend: any Frontend,
+        at entrance: Entrance,
         to destination: Destination,
-        for site: SiteTally? = nil
+        for tally: SiteTally? = nil
     ) -> StreamedReply {
-        let series: TrafficSeries? =
-            if case .service(let route) = destination { route.series } else { nil }
-        var record = RequestRecord(at: series, of: site)
         let hops = ForwardLimit(request.head, hops: hops(to: destination))
         if case .reached = hops { return .now(ForwardLimit.response(to: request.method)) }
-        var head: ClientRequest
-        do throws(Problem) { head = try frontend.head(of: request) } catch {
-            record.describe(request, at: frontend)
-            return refuse(record, error, with: frontend.response(for: error, to: request))
+        let site: SiteView? = entrance.site
+        let pool: ExchangePool = .ofThisLoop
+        let head: ClientRequest = pool.emptyHead()
+        do throws(Problem) {
+            switch entrance {
+            case .site(let view): try view.pass(request, into: head)
+            case .api(let view): try view.pass(request, into: head)
+            }
+        } catch {
+            var record = RequestRecord(service: destination.series, site: tally)
+            record.describe(request, at: site)
+            let response: Response = site?.response(for: error, to: request) ?? error.response
+            return refuse(record, error, with: response)
         }
         if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
         if head.logsInConnection {
             // No client can compute this value, because each process hashes with a random key.
-            head.added.append(Self.loginField, "\(UInt(bitPattern: client.connection.hashValue))")
+            head.add(Self.loginField, "\(UInt(bitPattern: client.connection.hashValue))")
         }
-        let policy: SitePolicy? = frontend.policy
-        var listener: any ClientListener
-        if let policy, policy.buffers, uploads.collects(head, request.head.fields) {
-            listener = hold(consume head, request, frontend, destination, consume record, policy)
-        } else {
-            listener = exchange(
-                consume head,
-                request,
-                frontend,
-                destination,
-                consume record,
-                held: nil
-            )
-        }
-        if policy?.compresses == true { listener = GzipResponse(to: request, of: listener) }
-        return .attach(timeout: timeout(of: policy), listener)
+        var listener: any ClientListener =
+            if let site, site.policy.buffers, uploads.collects(head, request.head.fields) {
+                hold(head, request, site, destination, tally)
+            } else {
+                exchange(of: pool, head, request, entrance, destination, held: nil) {
+                    RequestRecord(service: destination.series, site: tally)
+                }
+            }
+        if site?.policy.compresses == true { listener = GzipResponse(to: request, of: listener) }
+        return .attach(timeout: timeout(of: site), listener)
     }
 
     /// Collects an upload before its exchange begins.
-    @inline(never)
     private func hold(
-        _ head: consuming ClientRequest,
+        _ head: ClientRequest,
         _ request: Request,
-        _ frontend: any Frontend,
+        _ site: SiteView,
         _ destination: Destination,
-        _ record: consuming RequestRecord,
-        _ policy: SitePolicy
+        _ tally: SiteTally?
     ) -> HeldUpload {
+        var record = RequestRecord(service: destination.series, site: tally)
         head.expectsContinue = false
-        record.describe(request, at: frontend)
-        return HeldUpload(after: request.fields, policy, within: uploads, among: openRequests) {
-            [self, head = consume head, record = consume record] outcome in
+        record.describe(request, at: site)
+        return HeldUpload(after: request.fields, site.policy, within: uploads, among: openRequests)
+        {
+            [self, record = consume record] outcome in
             guard case .collected(let length, let wanted) = outcome else {
                 return note(outcome, in: record)
             }
-            var head: ClientRequest = head
             // Django takes a body in chunks for an empty one.
             if let length { head.length = .known(length) }
-            return exchange(head, request, frontend, destination, record, held: wanted)
+            return exchange(of: .ofThisLoop, head, request, .site(site), destination, held: wanted)
+            { record }
         }
     }
 
     /// `held` are the bytes that come unasked from a `HeldUpload`.
     @inline(__always)
     private func exchange(
-        _ head: consuming ClientRequest,
+        of pool: ExchangePool,
+        _ head: ClientRequest,
         _ request: Request,
-        _ frontend: any Frontend,
+        _ entrance: Entrance,
         _ destination: Destination,
-        _ record: consuming RequestRecord,
-        held: Int?
+        held: Int?,
+        record: () -> RequestRecord
     ) -> Exchange {
+        let key: Affinity? =
+            switch entrance {
+            case .site(let view): view.key(of: request)
+            case .api(let view): view.key(of: request)
+            }
         // A body from the disk comes at the instance's pace, so a refusal follows within this.
         let kept: KeptBody? = held.map { KeptBody(held: max($0, KeptBody.limit)) }
-        let failover = Failover(
-            head,
-            to: destination,
-            key: frontend.key(of: request),
-            kept,
-            traffic
-        )
-        let exchange: Exchange = ExchangePool.exchange(among: traffic.loops)
+        let failover = Failover(head, to: destination, key: key, kept, traffic)
+        let exchange: Exchange = pool.exchange(among: traffic.loops)
         exchange.open(
             head,
-            from: Ingress(request, frontend, record, failover, of: self),
-            wanted: held ?? 0
+            RequestBody(of: head, wanted: held ?? 0, limit: entrance.site?.policy.maxBody),
+            from: Ingress(request, entrance, record(), failover, of: self)
         )
         return exchange
     }

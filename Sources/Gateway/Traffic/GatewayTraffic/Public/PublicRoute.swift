@@ -20,7 +20,7 @@ package final class PublicRoute: Sendable {
         let sites: SiteTable
         let list: SiteList
         /// For the visitors of hosts that are not served.
-        let strangers: PublicFrontend
+        let strangers: SiteView
 
         init(_ settings: PublicSettings, _ proxy: RequestProxy) {
             self.settings = settings
@@ -29,7 +29,7 @@ package final class PublicRoute: Sendable {
                 .init(route: proxy.traffic.route, tally: proxy.monitor.tally)
             )
             list = SiteList(settings)
-            strangers = PublicFrontend(settings, isSecure: false)
+            strangers = SiteView(settings, isSecure: false)
         }
     }
 
@@ -153,7 +153,7 @@ package final class PublicRoute: Sendable {
     /// Whether an open request may go on after a reload.
     private func admits(_ head: RequestHeadInfo) -> Bool {
         let rules: Rules = rules.withLock { $0 }
-        guard let site = rules.sites.site(at: head.fields[.host] ?? "")?.site,
+        guard let site = rules.sites.site(of: head.fields)?.site,
             let route = site.route(to: head.path),
             route.key != nil || site.isRedirected, head.path.hasPrefix("/")
         else { return ChallengeFiles.isChallenge(head.path) }
@@ -174,17 +174,17 @@ package final class PublicRoute: Sendable {
         }
         let isChallenge: Bool = ChallengeFiles.isChallenge(path)
         if isChallenge, let reply = challenge(request, client, rules.settings) { return reply }
-        guard let (host, site) = rules.sites.site(at: request.head.fields[.host] ?? "") else {
+        guard let (host, site) = rules.sites.site(of: request.head.fields) else {
             // A browser reuses a connection for each host of its certificate, until it gets 421.
             let status: HTTPStatus = request.isHTTP2 ? HTTPStatus(421) : .notFound
             return answer(request, rules.strangers, .bare(status), error: "not-found")
         }
         let found: SiteRoute? = site.route(to: path)
-        let frontend: PublicFrontend = (found ?? site.whole).frontend(
+        let view: SiteView = (found ?? site.whole).view(
             isSecure: rules.settings.proxies.isSecure(request)
         )
         func reply(_ response: Response, error: String? = nil) -> StreamedReply {
-            answer(request, frontend, response, error: error)
+            answer(request, view, response, error: error)
         }
         guard let route = found else { return reply(.bare(.badRequest), error: "bad-request") }
         let upgrade: SecureRedirect? = isChallenge ? nil : redirect
@@ -194,14 +194,14 @@ package final class PublicRoute: Sendable {
             return reply(
                 target.response(
                     to: request,
-                    isSecure: frontend.isSecure,
+                    isSecure: view.isSecure,
                     upgrade: upgrade,
                     rules.settings
                 )
             )
         }
         // A password is not asked for in clear text while its site waits for a certificate.
-        if let upgrade, !frontend.isSecure,
+        if let upgrade, !view.isSecure,
             site.requiresTLS ?? rules.settings.requiresTLS(host)
                 || route.policy.passwords != nil && rules.settings.isOrdered(host)
         {
@@ -211,9 +211,9 @@ package final class PublicRoute: Sendable {
             return reply(rules.settings.pages.maintenance(at: host), error: "maintenance")
         }
         if let refusal = request.refusalOfGRPC { return reply(refusal, error: "grpc") }
-        guard route.policy.isGuarded else { return pass(request, client, route, frontend) }
+        guard route.policy.isGuarded else { return pass(request, client, route, view) }
         let visitor = rules.settings.proxies.address(of: request.client, request.fields)
-        return check(visitor, request, client, route, frontend)
+        return check(visitor, request, client, route, view)
     }
 
     /// Passes the request on if the visitor is in the policy's networks, and has its password.
@@ -222,16 +222,16 @@ package final class PublicRoute: Sendable {
         _ request: Request,
         _ client: RemoteClient,
         _ route: SiteRoute,
-        _ frontend: PublicFrontend
+        _ view: SiteView
     ) -> StreamedReply {
         guard route.policy.allows(visitor) else {
-            return answer(request, frontend, .bare(.forbidden), error: "forbidden")
+            return answer(request, view, .bare(.forbidden), error: "forbidden")
         }
         func proceed(_ verdict: PasswordGate.Verdict) -> StreamedReply {
             guard let (response, error) = verdict.refusal(in: route.realm) else {
-                return pass(request, client, route, frontend)
+                return pass(request, client, route, view)
             }
-            return answer(request, frontend, response, error: error)
+            return answer(request, view, response, error: error)
         }
         guard let file = route.policy.passwords else { return proceed(.right) }
         let source = PasswordGate.Source(visitor, at: route.key)
@@ -245,7 +245,7 @@ package final class PublicRoute: Sendable {
             },
             then: proceed
         )
-        return .attach(timeout: proxy.timeout(of: route.policy), login)
+        return .attach(timeout: proxy.timeout(of: view), login)
     }
 
     /// Passes the request to the route's service, unless its body is too large.
@@ -253,12 +253,12 @@ package final class PublicRoute: Sendable {
         _ request: Request,
         _ client: RemoteClient,
         _ route: SiteRoute,
-        _ frontend: PublicFrontend
+        _ view: SiteView
     ) -> StreamedReply {
         if case .bytes(let count) = request.length, count > route.policy.maxBody {
             return answer(
                 request,
-                frontend,
+                view,
                 .bare(.contentTooLarge),
                 error: RequestRecord.bodyTooLarge
             )
@@ -267,7 +267,7 @@ package final class PublicRoute: Sendable {
         return proxy.serve(
             request,
             client,
-            frontend: frontend,
+            at: .site(view),
             to: .service(service),
             for: route.tally
         )
@@ -276,15 +276,15 @@ package final class PublicRoute: Sendable {
     /// Responds in place of an application, with a line in the access log.
     private func answer(
         _ request: Request,
-        _ frontend: PublicFrontend,
+        _ view: SiteView,
         _ response: Response,
         error: String?
     ) -> StreamedReply {
-        var record = RequestRecord(request, at: frontend)
+        var record = RequestRecord(request, at: view)
         record.status = Int(response.status.code)
         record.words.error = error
         monitor.note(record)
-        return .now(frontend.site.applied(to: response))
+        return .now(view.policy.applied(to: response))
     }
 
     /// Answers for any host, so that a site can have its certificate before it is published.

@@ -56,7 +56,7 @@ final class SiteRoute: Sendable {
     let policy: SitePolicy
     /// Differs between the password files of a host, so that a browser keeps a login for each.
     let realm: String
-    private let frontends: (plain: PublicFrontend, secure: PublicFrontend)
+    private let views: (plain: SiteView, secure: SiteView)
 
     fileprivate init(
         _ host: String,
@@ -87,8 +87,8 @@ final class SiteRoute: Sendable {
         let first: String =
             guards.filter { [policy] in $0.file == policy.passwords }.map(\.prefix).min() ?? ""
         realm = first.isEmpty ? "Restricted" : "Restricted " + first.filter { !#""\"#.contains($0) }
-        let frontend: (Bool) -> PublicFrontend = { [policy] isSecure in
-            PublicFrontend(
+        let view: (Bool) -> SiteView = { [policy] isSecure in
+            SiteView(
                 settings,
                 isSecure: isSecure,
                 policy,
@@ -96,11 +96,11 @@ final class SiteRoute: Sendable {
                 hostPasswords: guards.map(\.file)
             )
         }
-        frontends = (frontend(false), frontend(true))
+        views = (view(false), view(true))
     }
 
-    func frontend(isSecure: Bool) -> PublicFrontend {
-        isSecure ? frontends.secure : frontends.plain
+    func view(isSecure: Bool) -> SiteView {
+        isSecure ? views.secure : views.plain
     }
 }
 
@@ -166,7 +166,16 @@ struct SiteTable: Sendable {
         }
     }
 
-    private let sites: [String: Site]
+    private struct Entry: Sendable {
+        let host: String
+        let bytes: [UInt8]
+        let site: Site
+    }
+
+    /// A hash table by `bucket(of:)`, so that a request's bytes are looked up where they lie.
+    ///
+    /// Only the settings add hosts, so no visitor can make a bucket long.
+    private var buckets: [[Entry]] = []
 
     /// A redirected host has a site without services, which hides the site of a wildcard.
     init(_ settings: PublicSettings, _ lookup: Lookup) {
@@ -192,24 +201,49 @@ struct SiteTable: Sendable {
                 lookup
             )
         }
-        self.sites = sites
+        buckets = Array(repeating: [], count: 2 * sites.count + 1)
+        for (host, site) in sites {
+            let entry = Entry(host: host, bytes: Array(host.utf8), site: site)
+            buckets[entry.bytes.withUnsafeBufferPointer(bucket)].append(entry)
+        }
+    }
+
+    private func bucket(of host: HeaderFields.Bytes) -> Int {
+        var hash = FNVHash()
+        hash.add(host)
+        return Int(hash.value % UInt64(buckets.count))
+    }
+
+    private func find(_ host: HeaderFields.Bytes) -> (host: String, site: Site)? {
+        for entry in buckets[bucket(of: host)] where entry.bytes.count == host.count {
+            var index: Int = 0
+            while index < host.count, entry.bytes[index] == host[index] { index += 1 }
+            if index == host.count { return (entry.host, entry.site) }
+        }
+        return nil
     }
 
     /// The keys of all sites, each with its published host.
     var keys: [(host: String, key: SiteKey)] {
-        sites.values.flatMap { $0.routes.compactMap(\.key) }.map {
+        buckets.joined().flatMap { $0.site.routes.compactMap(\.key) }.map {
             ($0.place.part(before: "/"), $0)
         }
     }
 
-    /// The site of a `Host`, with the host's name in its canonical form.
+    /// The site of a request's `Host`, with the host's name in its canonical form.
+    func site(of fields: HeaderFields) -> (host: String, site: Site)? {
+        var found: (host: String, site: Site)?
+        fields.withValue(of: .host) { found = find($0) }
+        return found ?? site(at: fields[.host] ?? "")
+    }
+
     func site(at authority: String) -> (host: String, site: Site)? {
-        if let site = sites[authority] { return (authority, site) }
-        let host: String = Self.host(of: authority)
-        if let site = sites[host] { return (host, site) }
+        var host: String = Self.host(of: authority)
+        if let found = host.withUTF8(find) { return found }
         guard let dot = host.utf8.firstIndex(of: UInt8(ascii: ".")), dot != host.startIndex
         else { return nil }
-        return sites["*" + host[dot...]].map { (host, $0) }
+        var wildcard: String = "*" + host[dot...]
+        return wildcard.withUTF8(find).map { (host, $0.site) }
     }
 
     static func host(of authority: String) -> String {

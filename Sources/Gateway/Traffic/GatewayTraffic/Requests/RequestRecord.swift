@@ -60,23 +60,26 @@ struct RequestRecord: Sendable {
     var isClientsFault: Bool = false
     /// Whether the monitor has counted the request before its end.
     var isCounted: Bool = false
+}
 
-    init(at service: TrafficSeries? = nil, of site: SiteTally? = nil) {
-        self.service = service
-        self.site = site
+extension RequestRecord {
+    init(_ subject: Subject) {
+        self.init()
+        words.subject = subject
     }
 
-    init(_ subject: Subject) { words.subject = subject }
+    init(_ request: Request, at site: SiteView) {
+        self.init()
+        describe(request, at: site)
+    }
 
-    init(_ request: Request, at frontend: any Frontend) { describe(request, at: frontend) }
-
-    mutating func describe(_ request: Request, at frontend: any Frontend) {
+    mutating func describe(_ request: Request, at site: SiteView?) {
         words.subject = .request(request)
-        words.forwardedClient = frontend.forwardedClient(of: request)
+        words.forwardedClient = site?.forwardedClient(of: request)
     }
 
     init(_ stream: RefusedStream) {
-        words.subject = .refusedStream(stream)
+        self.init(.refusedStream(stream))
         status = stream.status.map { Int($0.code) }
         words.error = "stream-refused"
         words.reason = FailureReason(stream.sentence)
@@ -122,7 +125,9 @@ struct RequestRecord: Sendable {
     /// The error or the status, if the service has failed its client.
     var failure: RequestFailure? {
         if response != nil, let status, status >= 500 { return RequestFailure("status \(status)") }
-        guard let error = words.error, !isClientsFault, !Self.clientErrors.contains(error) else {
+        guard _words.isSet, let error = words.error, !isClientsFault,
+            !Self.clientErrors.contains(error)
+        else {
             return nil
         }
         return RequestFailure(error, words.reason)

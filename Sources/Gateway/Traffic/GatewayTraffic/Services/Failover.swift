@@ -41,7 +41,7 @@ struct Failover: ~Copyable {
     private var roster: Roster { traffic.roster }
 
     init(
-        _ head: borrowing ClientRequest,
+        _ head: ClientRequest,
         to destination: RequestProxy.Destination,
         key: Affinity?,
         _ body: KeptBody?,
@@ -56,7 +56,7 @@ struct Failover: ~Copyable {
             case .put, .delete: .idempotent
             default: head.method.isIdempotent ? .safe : .other
             }
-        history = AttemptHistory(method, target: head.target)
+        history = AttemptHistory(method, targetHash: head.targetHash)
     }
 
     /// Returns the member for an attempt; `nil` if the request should wait, and then begin again.
@@ -82,8 +82,7 @@ struct Failover: ~Copyable {
         case .service(let route):
             let resolved: ServiceRoute.Resolved =
                 try route.resolve(in: roster, needsAllMembers: key?.needsAllMembers == true)
-            let placed: ServiceRoute.Placed = route.place(resolved)
-            guard let first = traffic.begin(on: route, among: placed.candidates, key: key) else {
+            guard let first = traffic.begin(on: route, among: resolved.candidates, key: key) else {
                 throw .noHealthyInstance(resolved.service)
             }
             let member: String = first.member

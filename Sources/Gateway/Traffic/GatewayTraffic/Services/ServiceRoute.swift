@@ -13,15 +13,21 @@ import Synchronization
 /// threads share the route, so that an instance that fails on one is ejected on all. Requests to
 /// different services take different locks.
 final class ServiceRoute: Sendable {
-    /// What the catalogue says about the service, in one version of the roster.
+    /// What one version of the roster says about the service.
     final class Resolved: Sendable {
         fileprivate let version: UInt64
         let service: Service
+        /// The instances for HTTP, which lead to their records without a search.
+        let candidates: Candidates
         /// Why a key could lead to the wrong instance; `nil` once all members are known.
         fileprivate let unknownMembers: Problem?
 
         /// A healthy instance serves even before all members are known.
-        fileprivate init(_ name: ServiceName, in catalog: ServiceCatalog) throws(Problem) {
+        fileprivate init(
+            _ name: ServiceName,
+            in catalog: ServiceCatalog,
+            place: (Candidates) -> Candidates
+        ) throws(Problem) {
             let service: Service = try catalog.service(name)
             guard !service.candidates.isEmpty else {
                 guard catalog.isComplete else { throw .membersNotKnown }
@@ -29,19 +35,9 @@ final class ServiceRoute: Sendable {
                 throw speaksHTTP ? .noHealthyInstance(service) : .notProxied(name)
             }
             self.service = service
+            candidates = place(service.candidates)
             version = catalog.version
             unknownMembers = catalog.knowsMembers(of: name) ? nil : catalog.notKnown(name)
-        }
-    }
-
-    /// The instances for HTTP of one `Resolved`, which lead to their records without a search.
-    final class Placed: Sendable {
-        fileprivate let origin: Resolved
-        let candidates: Candidates
-
-        fileprivate init(_ origin: Resolved, in balancer: inout Balancer) {
-            self.origin = origin
-            candidates = balancer.place(origin.service.candidates)
         }
     }
 
@@ -81,22 +77,14 @@ final class ServiceRoute: Sendable {
         var balancer = Balancer(seed: .random(in: 0 ... .max))
         var budget: RetryBudget
         var quick = QuickTargets()
-        private var placed: Placed?
         /// By their slots; `nil` for one that has had no request.
         private var instances: [RouteInstance?] = []
 
         init(at now: Instant) { budget = RetryBudget(at: now) }
 
-        mutating func place(_ resolved: Resolved) -> Placed {
-            if let placed, placed.origin === resolved { return placed }
-            let next = Placed(resolved, in: &balancer)
-            placed = next
-            return next
-        }
-
         mutating func instance(_ key: InstanceKey, of route: ServiceRoute) -> RouteInstance {
             while instances.count <= key.slot { instances.append(nil) }
-            if let known = instances[key.slot], known.key == key { return known }
+            if let known = instances[key.slot], known.digest == key.digest { return known }
             let instance = RouteInstance(key, of: route.name, isLocal: route.isLocal(key.member))
             instances[key.slot] = instance
             return instance
@@ -111,9 +99,11 @@ final class ServiceRoute: Sendable {
         /// `nil` unless requests have waited for long.
         var hang: HangWatch?
 
+        mutating func beginLoad(at now: Instant) { if case .none = load { load = Load(at: now) } }
+
         mutating func forgetIdle(at now: Instant) {
             load?.balancer.forgetIdle(at: now)
-            if load?.balancer.isEmpty == true { load = nil }
+            if load?.balancer.isEmpty == true { (load, resolved) = (nil, nil) }
             if hang?.isIdle(at: now) == true { hang = nil }
         }
     }
@@ -135,36 +125,35 @@ final class ServiceRoute: Sendable {
 
     /// Returns the service with its instances for HTTP, or throws why it has none.
     func resolve(in roster: Roster, needsAllMembers: Bool) throws(Problem) -> Resolved {
-        let resolved: Resolved
-        if let known = state.withLock({ $0.resolved }), known.version == roster.version {
-            resolved = known
-        } else {
-            resolved = try Resolved(name, in: roster.servicesSoFar)
-            state.withLock { $0.resolved = resolved }
-        }
+        let resolved: Resolved =
+            if let known = state.withLock({ $0.resolved }), known.version == roster.version {
+                known
+            } else {
+                try resolve(in: roster.servicesSoFar)
+            }
         if needsAllMembers, let problem = resolved.unknownMembers { throw problem }
+        return resolved
+    }
+
+    private func resolve(in catalog: ServiceCatalog) throws(Problem) -> Resolved {
+        let resolved = try Resolved(name, in: catalog) { all in
+            state.withLock { state in
+                state.beginLoad(at: MonotonicClock.now)
+                return state.load?.balancer.place(all) ?? all
+            }
+        }
+        state.withLock { $0.resolved = resolved }
         return resolved
     }
 
     // MARK: Attempts
 
-    func place(_ resolved: Resolved) -> Placed {
-        state.withLock { state in
-            if let placed = state.load?.place(resolved) { return placed }
-            var load = Load(at: MonotonicClock.now)
-            defer { state.load = load }
-            return load.place(resolved)
-        }
-    }
-
     /// Chooses the instance for a new request.
     func begin(among candidates: Candidates, key: Affinity?) -> Attempt? {
         let now: Instant = MonotonicClock.now
         return state.withLock { state in
-            if state.load?.budget.earn() == nil {
-                state.load = Load(at: now)
-                state.load?.budget.earn()
-            }
+            state.beginLoad(at: now)
+            state.load?.budget.earn()
             return choose(among: candidates, key, &state, at: now)
         }
     }
@@ -246,6 +235,7 @@ final class ServiceRoute: Sendable {
 /// An instance as its `ServiceRoute` knows it; it points at all that a request needs there.
 final class RouteInstance: Sendable {
     let key: InstanceKey
+    fileprivate let digest: Int
     /// Whether the instance is at this node.
     let isLocal: Bool
     let series: TrafficSeries
@@ -254,6 +244,7 @@ final class RouteInstance: Sendable {
 
     fileprivate init(_ key: InstanceKey, of service: ServiceName, isLocal: Bool) {
         self.key = key
+        digest = key.digest
         self.isLocal = isLocal
         series = TrafficSeries(TrafficKey(service, key))
     }

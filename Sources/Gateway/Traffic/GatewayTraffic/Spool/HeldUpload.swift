@@ -29,7 +29,7 @@ final class HeldUpload: ClientListener {
         /// Whether the request has a body that may fit, and that its application can wait for.
         func collects(_ request: ClientRequest, _ fields: HeaderFields) -> Bool {
             // After a break, the client of a resumable upload asks the application where to go on.
-            guard request.length != .none,
+            guard request.hasBody,
                 !Self.ofResumableUploads.contains(where: fields.contains)
             else { return false }
             return switch request.length {

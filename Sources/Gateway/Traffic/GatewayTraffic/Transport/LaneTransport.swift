@@ -37,7 +37,7 @@ final class LaneTransport: Transport {
         by node: any ClusterNode,
         for exchange: Exchange
     ) throws(TransportFailure) {
-        isSending = head.length != .none
+        isSending = head.hasBody
         guard let frames = ProxyFrameWriter.request(head, isWhole: !isSending) else {
             throw .headTooLarge
         }

@@ -121,7 +121,7 @@ final class ProxyEgress: Client, TurnHandler {
         client = StreamEnding.Client(of: head)
         do throws(ProxyRefusal) {
             let use: ApplicationUse = try applications.use(target, for: caller)
-            let exchange: Exchange = ExchangePool.exchange(among: applications.loops)
+            let exchange: Exchange = ExchangePool.ofThisLoop.exchange(among: applications.loops)
             self.exchange = exchange
             exchange.open(head, of: self, use)
         } catch {

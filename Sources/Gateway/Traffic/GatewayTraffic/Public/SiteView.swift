@@ -13,7 +13,7 @@ import TextForms
 /// Shows an application to the visitors of one route, who must learn nothing about the cluster.
 ///
 /// It is made when the settings change: one for visitors with TLS, and one for those without.
-final class PublicFrontend: Frontend {
+final class SiteView: Sendable {
     /// The name of all public listeners in `CDN-Loop` (RFC 8586).
     ///
     /// They add no `Via`, because nginx does not compress the response to a request that has one.
@@ -21,9 +21,9 @@ final class PublicFrontend: Frontend {
     /// How many public listeners a request may pass; one site may hand a request to another.
     private static let passes: Int = 4
     /// Fields of a response that can name members, or ports of the application.
-    private static var hidden: FieldRoles { .ofNodes | .revealing }
+    static var hidden: FieldRoles { .ofNodes | .revealing }
 
-    let site: SitePolicy
+    let policy: SitePolicy
     /// Whether the visitors use TLS, with this node or with a trusted proxy.
     let isSecure: Bool
     private let proxies: TrustedProxies
@@ -43,7 +43,7 @@ final class PublicFrontend: Frontend {
         hostPasswords: [PasswordFile] = []
     ) {
         let stickiness: Stickiness? = service.flatMap { settings.stickiness[$0] }
-        site = policy.over(isSecure: isSecure)
+        self.policy = policy.over(isSecure: isSecure)
         self.isSecure = isSecure
         proxies = settings.proxies
         pages = settings.pages
@@ -52,48 +52,47 @@ final class PublicFrontend: Frontend {
         isStickyByAddress = stickiness == .address
         var own: HeaderFields = ["CDN-Loop": Self.pseudonym]
         own.append(.forwardedProto, isSecure ? "https" : "http")
-        if let timeout = site.timeout {
+        if let timeout = self.policy.timeout {
             own.append(.pingdTimeout, "\(timeout.nanoseconds / 1_000_000)")
         }
         ownFields = own
     }
 
-    var policy: SitePolicy? { site }
-
+    /// The client's IP address as a trusted proxy has given it.
     func forwardedClient(of request: Request) -> String? {
         proxies.contains(request.client) ? proxies.visitor(in: request.fields) : nil
     }
 
     // MARK: The request
 
-    func head(of request: Request) throws(Problem) -> ClientRequest {
+    /// Fills the empty `head` for the application; throws if the request must not be proxied.
+    func pass(_ request: Request, into head: ClientRequest) throws(Problem) {
         let received: RequestHead = request.head
         guard !Self.isInLoop(received.fields) else { throw .proxyLoop }
         let isFromProxy: Bool = proxies.contains(request.client)
-        var head = ClientRequest(passing: received, to: received.pathAndQuery)
+        head.pass(received)
         // With `X-Forwarded-Prefix`, the instance's node would rewrite addresses.
         head.drop(.answered | .ofNodes | .forwarding)
         // Few proxies remove the fields that change the path.
         head.dropForgeries(isFromProxy: isFromProxy, mayChangePath: false)
-        head.add(ownFields, room: 192)
+        head.add(ownFields)
         // `Connection: Host` has removed it.
-        if !head.contains(.host) { head.added.append(.host, like: .host, of: received.fields) }
+        if !head.contains(.host) { head.add(.host, like: .host, of: received) }
         var clients: String = request.clientHost
         if isFromProxy {
             clients = (received.fields.values(of: .forwardedFor) + [clients]).filter { !$0.isEmpty }
                 .joined(separator: ", ")
         }
-        if !clients.isEmpty { head.added.append(.forwardedFor, clients) }
+        if !clients.isEmpty { head.add(.forwardedFor, clients) }
         let host: FieldToken =
             isFromProxy && received.fields.contains(.forwardedHost) ? .forwardedHost : .host
-        head.added.append(.forwardedHost, like: host, of: received.fields)
-        if !head.contains(.requestID) { head.added.append(.requestID, request.id) }
+        head.add(.forwardedHost, like: host, of: received)
+        if !head.contains(.requestID) { head.add(.requestID, request.id) }
         head.addUpgrade(of: received)
         cookie?.remove(from: &head.fields)
-        if site.passwords != nil || hasPasswordOfHost(received.fields) {
+        if policy.passwords != nil || hasPasswordOfHost(received.fields) {
             head.fields.remove(.authorization)
         }
-        return head
     }
 
     /// Counts `Via` too, in which 0.4.0 writes the name.
@@ -112,6 +111,7 @@ final class PublicFrontend: Frontend {
         return hostPasswords.contains { $0.hash(of: user) != nil }
     }
 
+    /// The instance that a sticky request wants.
     func key(of request: Request) -> Affinity? {
         guard isStickyByAddress else {
             return cookie?.instance(in: request.fields).map(Affinity.instance)
@@ -122,23 +122,16 @@ final class PublicFrontend: Frontend {
 
     // MARK: The response
 
+    /// Changes the head for the visitor, who should come back to the instance `home`.
+    ///
     /// Sets the cookie only if it changes, so that a late response cannot undo a move.
-    func prepare(
-        _ head: inout ResponseHead,
-        to request: Request,
-        home: () -> InstanceKey?,
-        relay: () -> String?
-    ) {
+    func prepare(_ head: ResponseHead, to request: Request, home: () -> InstanceKey?) {
         head.drop(Self.hidden)
-        if site.hasHeaders { site.apply(to: &head.fields, of: head.status) }
+        if policy.hasHeaders { policy.apply(to: &head.fields, of: head.status) }
         guard let cookie, let instance = home(),
             cookie.instance(in: request.fields)?.matches(instance) != true
         else { return }
         cookie.set(to: instance, isSecure: isSecure, in: &head.fields)
-    }
-
-    func responseTrailers(_ trailers: HeaderFields) -> HeaderFields {
-        trailers.without(Self.hidden)
     }
 
     /// A missing or busy service is no fault of the visitor, and a 404 would have search engines
@@ -150,7 +143,7 @@ final class PublicFrontend: Frontend {
             case let status: .bare(HTTPStatus(UInt16(clamping: status)))
             }
         let host: String = SiteTable.host(of: request.fields[.host] ?? "")
-        return site.applied(to: pages.applied(to: bare, at: host))
+        return policy.applied(to: pages.applied(to: bare, at: host))
     }
 }
 
