@@ -218,8 +218,8 @@ package final class HTTP2Connection {
 
 /// Hears what the frames of an `HTTP2Connection` mean, while libnghttp2 reads or writes them.
 ///
-/// A call must only take note: the request may be reset within the same bytes, and the listener
-/// must not call `receive` or `send` from there.
+/// A call must not run a request's handler, because the same bytes may still reset the request. It
+/// may call the connection, except for `receive` and `send`.
 package protocol HTTP2Listener: AnyObject {
     typealias StreamID = HTTP2Connection.StreamID
 

@@ -26,7 +26,8 @@ package final class UpstreamClient: Sendable {
 
     /// Sends a request from the calling loop, over that loop's connections.
     ///
-    /// The request must have a `Host`. The listener is not called from within this call.
+    /// The request must have a `Host`, and must not change until the attempt is over. The listener
+    /// is not called from within this call.
     package func begin(
         _ request: ClientRequest,
         on loop: EventLoop,

@@ -247,7 +247,7 @@ import Testing
             fields: ["Date": "Mon, 01 Jan 2024 00:00:00 GMT"],
             date: Conversation.date
         )
-        answer.head.keepsDate = true
+        answer.head.state.keepsDate = true
         _ = one.connection.stream(answer, length: 0, at: one.now)
         let text = one.taken()
         #expect(text.contains("\r\nDate: Mon, 01 Jan 2024 00:00:00 GMT\r\n"))

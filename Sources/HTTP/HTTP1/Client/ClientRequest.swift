@@ -32,20 +32,24 @@ package final class ClientRequest {
         case received(Range<Int>)
     }
 
-    package private(set) var method: HTTPMethod
-    private var place: Target
-    private(set) var received: HeaderFields
-    private(set) var dropped: FieldRoles = .none
+    /// All but the added fields, so that one assignment forgets a request.
+    private struct State {
+        var method: HTTPMethod = .get
+        var target: Target = .received(0..<0)
+        var received = HeaderFields()
+        var dropped: FieldRoles = .none
+        var length: Length = .none
+        var expectsContinue: Bool = false
+        var isUpgrade: Bool = false
+        var loginOwner: String?
+        var timeout: Duration?
+    }
+
+    private var state = State()
     private(set) var added = HeaderFields()
-    package var length: Length
-    /// Whether the client waits for 100 Continue before it sends the body.
-    package var expectsContinue: Bool
-    /// Whether the connection may go over to another protocol, whose bytes are then the body.
-    package var isUpgrade: Bool
-    /// Identifies the client's own connection, so that the steps of its login meet one connection.
-    package var loginOwner: String?
-    /// Replaces `ClientLimits.headTime`, and raises `writeStall`.
-    package var timeout: Duration?
+
+    /// An empty head, for `pass`.
+    package init() {}
 
     package init(
         _ method: HTTPMethod,
@@ -55,25 +59,48 @@ package final class ClientRequest {
         expectsContinue: Bool = false,
         isUpgrade: Bool = false
     ) {
-        self.method = method
-        place = .text(target)
-        received = fields
-        self.length = length
-        self.expectsContinue = expectsContinue
-        self.isUpgrade = isUpgrade
+        (state.method, state.target, state.received) = (method, .text(target), fields)
+        (state.length, state.expectsContinue, state.isUpgrade) = (
+            length, expectsContinue, isUpgrade
+        )
     }
 
-    /// An empty head, for `pass`.
-    package convenience init() { self.init(.get, "", fields: HeaderFields()) }
+    package var method: HTTPMethod { state.method }
+    var received: HeaderFields { state.received }
+    var dropped: FieldRoles { state.dropped }
+    package var length: Length {
+        get { state.length }
+        set { state.length = newValue }
+    }
+    /// Whether the client waits for 100 Continue before it sends the body.
+    package var expectsContinue: Bool {
+        get { state.expectsContinue }
+        set { state.expectsContinue = newValue }
+    }
+    /// Whether the connection may go over to another protocol, whose bytes are then the body.
+    package var isUpgrade: Bool {
+        get { state.isUpgrade }
+        set { state.isUpgrade = newValue }
+    }
+    /// Identifies the client's own connection, so that the steps of its login meet one connection.
+    package var loginOwner: String? {
+        get { state.loginOwner }
+        set { state.loginOwner = newValue }
+    }
+    /// Replaces `ClientLimits.headTime`, and raises `writeStall`.
+    package var timeout: Duration? {
+        get { state.timeout }
+        set { state.timeout = newValue }
+    }
 
     /// Becomes a client's request as an intermediary passes it on, before the listener's filters.
     ///
     /// The head must be empty.
     package func pass(_ request: RequestHead) {
         assert(received.isEmpty && added.isEmpty, "a head that is in use")
-        method = request.method
-        place = request.plainTarget.map(Target.received) ?? .text(request.pathAndQuery)
-        received = request.fields
+        state.method = request.method
+        state.target = request.plainTarget.map(Target.received) ?? .text(request.pathAndQuery)
+        state.received = request.fields
         length =
             switch request.length {
             case .none: .none
@@ -86,25 +113,21 @@ package final class ClientRequest {
 
     /// Forgets the request, and keeps the memory of a few added fields.
     package func removeAll() {
-        (method, place, length) = (.get, .received(0..<0), .none)
-        (received, dropped) = (HeaderFields(), .none)
-        (expectsContinue, isUpgrade, loginOwner, timeout) = (false, false, nil, nil)
+        state = State()
         if added.storage.count <= 1_024 { added.removeAll() } else { added = HeaderFields() }
     }
 
     /// A head for one attempt, whose changes the next attempt must not see.
     package func copy() -> ClientRequest {
-        let copy = ClientRequest(method, "", fields: received, length: length)
-        (copy.place, copy.dropped, copy.added) = (place, dropped, added)
-        (copy.expectsContinue, copy.isUpgrade) = (expectsContinue, isUpgrade)
-        (copy.loginOwner, copy.timeout) = (loginOwner, timeout)
+        let copy = ClientRequest()
+        (copy.state, copy.added) = (state, added)
         return copy
     }
 
     /// A path with its query, percent-encoded, or `*`.
     package var target: String {
         get { withTarget { String(decoding: $0, as: UTF8.self) } }
-        set { place = .text(newValue) }
+        set { state.target = .text(newValue) }
     }
 
     package var targetHash: UInt64 {
@@ -115,7 +138,7 @@ package final class ClientRequest {
 
     @inline(__always)
     private func withTarget<Result>(_ body: (HeaderFields.Bytes) -> Result) -> Result {
-        switch place {
+        switch state.target {
         case .text(var text): text.withUTF8(body)
         case .received(let range):
             received.storage.withUnsafeBufferPointer { body(.init(rebasing: $0[range])) }
@@ -134,12 +157,12 @@ package final class ClientRequest {
             all.append(contentsOf: added)
             return all
         }
-        set { (place, received, added) = (.text(target), HeaderFields(), newValue) }
+        set { (state.target, state.received, added) = (.text(target), HeaderFields(), newValue) }
     }
 
     /// Leaves out the fields that have one of the roles; those that are added later stay.
     package func drop(_ roles: FieldRoles) {
-        dropped |= roles
+        state.dropped |= roles
         if added.roles.meets(roles) { added = added.without(roles) }
     }
 
@@ -188,7 +211,7 @@ package final class ClientRequest {
                 return false
             }
         }
-        if case .received = place { return true }
+        if case .received = state.target { return true }
         return withTarget { bytes in
             !bytes.isEmpty && bytes.allSatisfy { $0 > ASCII.space && $0 < ASCII.delete }
         }

@@ -89,7 +89,7 @@ struct FieldName: Hashable, Sendable {
             ?? FieldName(unlisted: name, isAlias)
     }
 
-    /// The name must have no control character but the tab.
+    /// The name must have no control character.
     @inline(__always)
     init?(listed name: Range<Int>, in bytes: borrowing Span<UInt8>) {
         let key = Key(bytes, name)

@@ -11,7 +11,7 @@ struct FieldSection: Equatable, Sendable {
 
     /// Adds the lines that have arrived to `fields`; returns whether the empty one was among them.
     ///
-    /// The fields then have a copy of the head's bytes.
+    /// The fields must have no text before; they then have a copy of the head's bytes.
     mutating func read(
         _ bytes: borrowing Span<UInt8>,
         with scanner: inout LineScanner,

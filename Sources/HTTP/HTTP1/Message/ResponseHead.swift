@@ -3,39 +3,50 @@
 /// The status and the fields of one response: of this node, an application, or a member's frame.
 ///
 /// The fields stay as the parser has left them; a filter only adds roles to `dropped`. The same
-/// object passes from the transport to the client, and whoever passes it on lets go of it.
+/// object passes from the transport to the client. A `ResponseReader` uses it again for the next
+/// response, unless something still refers to it.
 package final class ResponseHead {
-    package private(set) var status: HTTPStatus
+    /// All but the fields, so that one assignment forgets a response.
+    struct State {
+        fileprivate let status: HTTPStatus
+        fileprivate var dropped: FieldRoles = .none
+        fileprivate var length: Int?
+        /// What the server adds; see `ServerResponse`.
+        var requestID: String?
+        var date: HTTPDate?
+        /// Whether the fields' own `Date`, if any, is sent.
+        var keepsDate: Bool = true
+    }
+
+    var state: State
     fileprivate(set) var received: HeaderFields
-    private(set) var dropped: FieldRoles = .none
-    /// Bytes of the content, if known; for HEAD, those that GET would get.
-    package var length: Int?
-    /// What the server adds; see `ServerResponse`.
-    var requestID: String?
-    var date: HTTPDate?
-    /// Whether the fields' own `Date`, if any, is sent.
-    var keepsDate: Bool = true
 
     package init(_ status: HTTPStatus, fields: consuming HeaderFields, length: Int? = nil) {
-        self.status = status
+        state = State(status: status, length: length)
         received = fields
-        self.length = length
     }
 
     /// Forgets the last response, and keeps its memory for the parser.
     fileprivate func begin(_ status: HTTPStatus) {
-        (self.status, dropped, length) = (status, .none, nil)
-        (requestID, date) = (nil, nil)
+        state = State(status: status)
         received.removeAll()
+    }
+
+    package var status: HTTPStatus { state.status }
+    var dropped: FieldRoles { state.dropped }
+    /// Bytes of the content, if known; for HEAD, those that GET would get.
+    package var length: Int? {
+        get { state.length }
+        set { state.length = newValue }
     }
 
     /// A copy of the fields that are sent, for the rare change of one.
     package var fields: HeaderFields {
         get { received.without(dropped) }
-        set { (received, dropped) = (newValue, .none) }
+        set { (received, state.dropped) = (newValue, .none) }
     }
 
-    package func drop(_ roles: FieldRoles) { dropped |= roles }
+    package func drop(_ roles: FieldRoles) { state.dropped |= roles }
 
     /// The value of the first such field.
     package subscript(_ token: FieldToken) -> String? {

@@ -44,7 +44,7 @@ extension ShortText {
                 let isLine: Bool = entries[index].isLine
                 if case let next = entries[index].name.lowerBound &- 2, !isLine || next != end {
                     if end > 0 { put(bytes.span, start..<end) }
-                    start = next
+                    start = isLine ? next : 0
                 }
                 end = isLine ? entries[index].value.upperBound : 0
                 if !isLine { put(lineOf: entries, index, bytes.span) }
@@ -144,8 +144,8 @@ extension ServerResponse {
     /// The same with `Date`; the connection adds the length and the request's ID.
     package func withFields(_ body: (UnsafeBufferPointer<HeaderFields.Field>) -> Void) {
         let fields: HeaderFields = head.received
-        let own: Range<Int>? = head.keepsDate ? fields.range(of: .date) : nil
-        guard let text = own == nil ? head.date?.field : fields.storage else { return }
+        let own: Range<Int>? = head.state.keepsDate ? fields.range(of: .date) : nil
+        guard let text = own == nil ? head.state.date?.field : fields.storage else { return }
         text.withUnsafeBufferPointer { bytes in
             let value: Range<Int> = own ?? HTTPDate.name.count..<bytes.count
             let name: StaticString = "date"

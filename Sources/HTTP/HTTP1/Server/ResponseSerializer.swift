@@ -19,19 +19,19 @@ package struct ServerResponse {
         date: HTTPDate
     ) {
         self.init(ResponseHead(status, fields: fields), requestID: requestID, date: date)
-        head.keepsDate = false
+        head.state.keepsDate = false
         self.body = body
     }
 
     /// An application's response, whose content is handed in apart; it gets `date` if it has none.
     package init(_ head: ResponseHead, requestID: String?, date: HTTPDate) {
         self.head = head
-        (head.requestID, head.date) = (requestID, date)
+        (head.state.requestID, head.state.date) = (requestID, date)
     }
 
     package var status: HTTPStatus { head.status }
     /// Sent as `X-Request-Id`.
-    package var requestID: String? { head.requestID }
+    package var requestID: String? { head.state.requestID }
     var asksToClose: Bool { !head.dropped.meets(.hopByHop) && head.received.asksToClose }
 }
 
@@ -94,16 +94,16 @@ struct ResponseSerializer {
     /// Appends the head of a response whose content has `length` bytes, unless there is `framing`.
     func append(head: ResponseHead, length: Int, to output: inout [UInt8]) {
         let fields: HeaderFields = head.received
-        let id: String? = head.requestID
+        let id: String? = head.state.requestID
         let capacity: Int = 208 + fields.lineBytes + (id?.utf8.count ?? 0) + keepAlive.count
         ShortText.append(to: &output, capacity: capacity) { text in
             text.put(statusLine: head.status)
             text.put(fields, except: head.dropped | .framing | .stamp)
-            if head.keepsDate, let own = fields.range(of: .date) {
+            if head.state.keepsDate, let own = fields.range(of: .date) {
                 text.put("\r\nDate: ")
                 text.put(value: fields.storage.span.extracting(own))
             } else {
-                head.date?.field.withUnsafeBufferPointer { text.put(bytes: $0) }
+                head.state.date?.field.withUnsafeBufferPointer { text.put(bytes: $0) }
             }
             if let id {
                 text.put("\r\nX-Request-Id: ")

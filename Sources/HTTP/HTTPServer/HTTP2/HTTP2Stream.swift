@@ -16,11 +16,11 @@ final class HTTP2Stream: Client {
     private let id: HTTP2Connection.StreamID
     private let session: HTTP2Session
     private let head: RequestHead
-    /// True until the request is admitted or refused, which sets the next two.
+    /// True until the request is admitted or refused; `metadata` is empty until then.
     private var isNew: Bool = true
     private var metadata = RequestMetadata(id: "")
     private var hasPermit: Bool = false
-    /// `nil` also once the response has ended, or the client has gone.
+    /// Set from the admission until the response has ended or the client has gone; has a permit.
     private var exchange: StreamedRequest?
 
     /// The part of the body that the handler has not got, and its end.
