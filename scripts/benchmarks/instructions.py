@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Counts the instructions of one request with callgrind, for pingd and for haproxy.
 
-The count is that of the whole process, between two moments under load. With --check, pingd must
-keep the budgets of budgets.json. That count must not depend on the machine's speed. So it has one
-client, since requests that arrive together share a turn of the loop. And it has only the thread
-that serves, since the others work by the clock. Called by: scripts/bench instructions, .ci/run
+The count is that of the thread that serves, between two moments under load. The other threads work
+by the clock, which valgrind does not slow down. With --check, pingd must keep the budgets of
+budgets.json. That count has one client, since requests that arrive together share a turn of the
+loop, and more do so on a slower machine. Called by: scripts/bench instructions, .ci/run
 """
 
 import argparse
@@ -206,7 +206,7 @@ def count(case: Case, program: str | None, is_alone: bool = False) -> int:
             files = f"count.{part}-*"
             totals.append({dump.name[-2:]: total(dump) for dump in stage.folder.glob(files)})
         threads = [last - totals[1].get(thread, 0) for thread, last in totals[2].items()]
-        return (max(threads) if is_alone else sum(threads)) // REQUESTS
+        return max(threads) // REQUESTS
 
 
 def total(dump: Path) -> int:
