@@ -137,13 +137,17 @@ enum ResponseProperties {
         _ record: Record
     ) throws(BrokenProperty) {
         guard record.end != nil, !record.heads.isEmpty else { return }
-        let text = Array("\r\n\r\n".utf8)
+        // A response's lines may end in LF alone.
+        let ends = [Array("\n\r\n".utf8), Array("\n\n".utf8)]
         var rest = bytes[...]
         for _ in record.heads {
-            guard let end = rest.indices.first(where: { rest[$0...].starts(with: text) }) else {
+            let found = rest.indices.lazy.compactMap { [rest] index in
+                ends.first { rest[index...].starts(with: $0) }.map { index + $0.count }
+            }
+            guard let end = found.first else {
                 throw BrokenProperty(description: "there is no end of a head")
             }
-            rest = rest[(end + 4)...]
+            rest = rest[end...]
         }
         switch record.body {
         case .some(.none): try hold(record.content.isEmpty, "content where there is none")
