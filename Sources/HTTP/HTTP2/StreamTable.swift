@@ -14,7 +14,7 @@ package struct StreamTable<Stream> {
 
     @inlinable package func contains(_ id: Int32) -> Bool { index(of: id) != nil }
 
-    /// Changes a stream where it lies; `nil` if there is none.
+    /// Changes a stream in place; returns `nil` for an unknown ID.
     @inlinable @inline(__always) @discardableResult
     package mutating func change<Result>(_ id: Int32, _ body: (inout Stream) -> Result) -> Result? {
         guard let index = index(of: id) else { return nil }
