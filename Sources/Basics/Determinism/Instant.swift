@@ -49,7 +49,10 @@ extension Duration {
     package var nanoseconds: Int64 {
         let high = Int64(attoseconds >> 64)
         let low = UInt64(truncatingIfNeeded: attoseconds)
-        // One division of the processor; `components` takes ten times as long.
+        // Up to two hours, this needs no division: 10⁹ is 2⁹ times an odd number.
+        if (0..<512).contains(high) {
+            return Int64(UInt64(truncatingIfNeeded: attoseconds >> 9) / 1_953_125)
+        }
         guard (-500_000_000..<500_000_000).contains(high) else { return high < 0 ? .min : .max }
         return Int64(1_000_000_000).dividingFullWidth((high, low)).quotient
     }

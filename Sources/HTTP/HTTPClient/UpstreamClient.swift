@@ -26,10 +26,9 @@ package final class UpstreamClient: Sendable {
 
     /// Sends a request from the calling loop, over that loop's connections.
     ///
-    /// The request must have a `Host`, and must not change until the attempt is over. The listener
-    /// is not called from within this call.
+    /// The request must have a `Host`. The listener is not called from within this call.
     package func begin(
-        _ request: ClientRequest,
+        _ request: RequestHead,
         on loop: EventLoop,
         for listener: any UpstreamListener
     )
@@ -40,11 +39,9 @@ package final class UpstreamClient: Sendable {
     }
 
     /// Sends a request from any thread, with the upstream's `Host` if it has none.
-    ///
-    /// `request` is made on the client's thread.
     @discardableResult
     package func request(
-        _ request: @escaping @Sendable () -> ClientRequest,
+        _ request: RequestHead,
         for listener: any RemoteListener
     ) -> UpstreamRequest {
         start(.proxy, listener, request)
@@ -63,11 +60,9 @@ package final class UpstreamClient: Sendable {
         _ completion: @escaping @Sendable (UpstreamCheck) -> Void
     ) -> UpstreamRequest {
         let listener = CheckListener(onlyConnects: path == nil, report: completion)
-        return start(path == nil ? .connectionCheck : .check, listener) {
-            let request = ClientRequest(.get, path ?? "/", fields: ["User-Agent": "pingd-check"])
-            if let host { request.add(.host, host) }
-            return request
-        }
+        var request = RequestHead(.get, path ?? "/", fields: ["User-Agent": "pingd-check"])
+        if let host { request.add(.host, host) }
+        return start(path == nil ? .connectionCheck : .check, listener, request)
     }
 
     /// Connects to a server of any protocol; the request's `write` and `finish` go to the socket.
@@ -77,21 +72,25 @@ package final class UpstreamClient: Sendable {
         -> UpstreamRequest
     {
         let listener = TCPCheckListener(isHidden: isHidden, report: listener)
-        return start(isHidden ? .hiddenTCPCheck : .tcpCheck, listener) {
-            ClientRequest(.get, "/", fields: [:])
-        }
+        return start(
+            isHidden ? .hiddenTCPCheck : .tcpCheck,
+            listener,
+            RequestHead(.get, "/", fields: [:])
+        )
     }
 
     private func start(
         _ purpose: RequestPurpose,
         _ listener: any RemoteListener,
-        _ make: @escaping @Sendable () -> ClientRequest
+        _ head: RequestHead
     ) -> UpstreamRequest {
         let id: UInt64 = Self.lastRequest.add(1, ordering: .relaxed).newValue
         let accepted = remote.post { [shared] loop in
             guard let pool = shared.pool(on: loop) else { return listener.upstreamFailed(.stopped) }
-            let request: ClientRequest = make()
-            if !request.contains(.host) { request.add(.host, shared.settings.address.authority) }
+            var request: RequestHead = head
+            if !request.fields.contains(.host) {
+                request.add(.host, shared.settings.address.authority)
+            }
             let pools: UpstreamPools = UpstreamPools.of(loop)
             let running = RemoteRequest(listener) { pools.remoteRequests[id] = nil }
             pools.remoteRequests[id] = running

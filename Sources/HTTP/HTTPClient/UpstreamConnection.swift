@@ -13,7 +13,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         /// `nil` between requests.
         var listener: (any UpstreamListener)?
         /// `nil` unless it may be sent again, or is a step of a login.
-        var request: ClientRequest?
+        var request: RequestHead?
         var mayRetry: Bool = false
         var isLogin: Bool = false
         /// Whether the head of the final response has come.
@@ -68,15 +68,15 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     // MARK: The request
 
     /// Sends `request`; the connection must be idle.
-    func begin(_ request: ClientRequest, _ listener: any UpstreamListener, isRetried: Bool) {
+    func begin(_ request: RequestHead, _ listener: any UpstreamListener, isRetried: Bool) {
         current.listener = listener
         scheduleEndOfTurn()
         guard purpose == .proxy || purpose == .check else { return }
         // Sending such a request again has no effect beyond that of sending it once.
         current.mayRetry =
             upstream.shared.settings.retries && !isRetried && request.method.isIdempotent
-            && request.hasNoContent
-        current.isLogin = !login.isAbsent || request.logsInConnection
+            && request.length.count == 0
+        current.isLogin = login != .absent || request.fields.logsInConnection
         machine.send(request, at: now)
         if current.mayRetry || current.isLogin { current.request = request }
     }
@@ -148,7 +148,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     private func complete(_ trailers: HeaderFields) {
         let listener: (any UpstreamListener)? = current.listener
         hasServed = true
-        if machine.isIdle, purpose == .proxy, !login.isOver {
+        if machine.isIdle, purpose == .proxy, login != .over {
             current = Current()
             upstream.release(self)
         } else {
@@ -236,7 +236,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     }
 
     private func deliver(_ head: ResponseHead, _ body: BodyLength?) {
-        guard head.status.code >= 200 || head.status == .switchingProtocols else {
+        guard !head.status.isInterim else {
             return listenerWithNews()?.upstreamSent(interim: head) ?? ()
         }
         if current.isLogin, let request = current.request { login.note(head, to: request) }

@@ -151,10 +151,8 @@ import Testing
             id: "1",
             from: address
         )
-        let passed = ClientRequest()
-        try ProxyHead(name: "node1")
-            .pass(request, at: ApplicationTarget(request), hidesToken: false, into: passed)
-        return passed.fields
+        return try ProxyHead(name: "node1")
+            .pass(request, at: ApplicationTarget(request), hidesToken: false).fields
     }
 
     @Test func `a client at a public address cannot speak for a proxy`() throws {

@@ -63,11 +63,10 @@ import Wire
         ]
         for (client, atSite, atAPI) in cases {
             let request: Request = try request(Self.all.map { $0 + ": own" }, from: client)
-            let (site, api) = (ClientRequest(), ClientRequest())
-            try SiteView(settings, isSecure: false).pass(request, into: site)
+            let site = try SiteView(settings, isSecure: false).pass(request)
             #expect(passed(site.fields) == atSite + Self.harmless, "\(client)")
-            try ProxyHead(name: "n")
-                .pass(request, at: ApplicationTarget(request), hidesToken: false, into: api)
+            let api = try ProxyHead(name: "n")
+                .pass(request, at: ApplicationTarget(request), hidesToken: false)
             #expect(passed(api.fields) == atAPI + Self.harmless, "\(client)")
         }
     }
@@ -80,10 +79,9 @@ import Wire
     func `no upgrade leads to a protocol that carries requests`(offer: String, left: String?) throws
     {
         let request = try request(["Connection: Upgrade", "Upgrade: \(offer)"], from: "192.0.2.7")
-        let head = ClientRequest()
-        try SiteView(PublicSettings(), isSecure: false).pass(request, into: head)
+        let head = try SiteView(PublicSettings(), isSecure: false).pass(request)
         #expect(head.fields["Upgrade"] == left && head.isUpgrade == (left != nil))
-        let unfiltered = ClientRequest(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
+        let unfiltered = RequestHead(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
         let admitted = try backend().admitted(unfiltered, from: "old")
         #expect(admitted.fields["Upgrade"] == left)
     }
@@ -131,7 +129,7 @@ import Wire
             var fields: HeaderFields = Self.fields(Self.all)
             if isVisitor { fields.append("Host", "shop.test") }
             let admitted = try backend(paths: paths)
-                .admitted(ClientRequest(.get, "/a", fields: fields), from: "old")
+                .admitted(RequestHead(.get, "/a", fields: fields), from: "old")
             let ofPaths: [String] = isVisitor || !paths.isEmpty ? [] : Self.ofPaths
             #expect(passed(admitted.fields) == Self.ofProxies + ofPaths + Self.harmless)
         }
@@ -148,7 +146,7 @@ import Wire
         let owners: [String] = try (clients + clients).map { member, address, connection in
             var fields: HeaderFields = ["Authorization": "NTLM x", "X-Forwarded-For": address]
             if let connection { fields.append("Pingd-Login", connection) }
-            let head = ClientRequest(.get, "/", fields: fields)
+            let head = RequestHead(.get, "/", fields: fields)
             return try #require(try backend.admitted(head, from: member).loginOwner)
         }
         #expect(Set(owners).count == clients.count)
@@ -162,7 +160,7 @@ import Wire
             seen.update { $0 = trailers }
             try connection.send("HTTP/1.1 204 No Content\r\n\r\n")
         }
-        let head = ClientRequest(.post, "/", fields: ["X-Auth-User": "ann"], length: .chunked)
+        let head = RequestHead(.post, "/", fields: ["X-Auth-User": "ann"], length: .chunked)
         let forged: [String] = ["X-Auth-User", "Authorization", "Cookie", "Origin", "Pingd-Key"]
         let trailers = Self.fields(Self.ofProxies + Self.ofPaths + Self.ofNobody + forged + ["Sum"])
         let frames = try #require(ProxyFrameWriter.request(head)) + ProxyFrameWriter.end(trailers)
@@ -174,7 +172,7 @@ import Wire
 }
 
 extension ProxyBackend {
-    fileprivate func admitted(_ head: ClientRequest, from caller: String) throws -> ClientRequest {
+    fileprivate func admitted(_ head: RequestHead, from caller: String) throws -> RequestHead {
         try admit(head, from: caller).request
     }
 }

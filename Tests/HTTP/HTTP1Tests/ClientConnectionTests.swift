@@ -10,18 +10,18 @@ import Testing
 @Suite(.scoped) struct ClientConnectionTests {
     private static let small = "HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\na"
 
-    private static func post(_ length: ClientRequest.Length) -> ClientRequest {
-        ClientRequest(.post, "/p?q=1", fields: ["Host": "a"], length: length)
+    private static func post(_ length: BodyLength) -> RequestHead {
+        RequestHead(.post, "/p?q=1", fields: ["Host": "a"], length: length)
     }
 
     @Test func `a request without a body is its head`() {
-        let request = ClientRequest(.get, "/x", fields: ["Host": "a:1", "X-Y": "z\r\nEvil: 1"])
+        let request = RequestHead(.get, "/x", fields: ["Host": "a:1", "X-Y": "z\r\nEvil: 1"])
         let exchange = ClientExchange(request)
         #expect(exchange.outputText == "GET /x HTTP/1.1\r\nHost: a:1\r\nX-Y: z  Evil: 1\r\n\r\n")
     }
 
     @Test func `what says how a message ends is the connection's to say`() {
-        let request = ClientRequest(
+        let request = RequestHead(
             .get,
             "/",
             fields: [
@@ -32,14 +32,14 @@ import Testing
         #expect(ClientExchange(request).outputText == "GET / HTTP/1.1\r\nHost: a\r\n\r\n")
     }
 
-    @Test(arguments: [ClientRequest.Length.none, .known(0)])
-    func `a POST without a body says so`(length: ClientRequest.Length) {
+    @Test(arguments: [BodyLength.none, .bytes(0)])
+    func `a POST without a body says so`(length: BodyLength) {
         let head = "POST /p?q=1 HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n"
         #expect(ClientExchange(Self.post(length)).outputText == head)
     }
 
     @Test func `a body of known length goes out as it is`() {
-        var exchange = ClientExchange(Self.post(.known(5)))
+        var exchange = ClientExchange(Self.post(.bytes(5)))
         exchange.write("abc")
         exchange.write("")
         exchange.write("de")
@@ -111,10 +111,10 @@ import Testing
     }
 
     @Test func `more or less of a body than was said breaks the request`() {
-        var long = ClientExchange(Self.post(.known(2)))
+        var long = ClientExchange(Self.post(.bytes(2)))
         long.write("abc")
         #expect(long.record == ["failed requestLength", "closed"])
-        var short = ClientExchange(Self.post(.known(2)))
+        var short = ClientExchange(Self.post(.bytes(2)))
         short.write("a")
         short.endRequest()
         #expect(short.record == ["failed requestLength", "closed"])
@@ -126,17 +126,17 @@ import Testing
     @Test func `what cannot stand in a request line makes no request`() {
         let methods = ["", "GET /", "G\r\nT", "CONNECT"]
         for method in methods {
-            #expect(!ClientRequest(.other(method), "/", fields: [:]).isValid, "\(method)")
+            #expect(!RequestHead(.other(method), "/", fields: [:]).isValid, "\(method)")
         }
         for target in ["", "/ x", "/\r\n", "/\u{7F}", "/\u{E4}"] {
-            #expect(!ClientRequest(.get, target, fields: [:]).isValid, "\(target)")
+            #expect(!RequestHead(.get, target, fields: [:]).isValid, "\(target)")
         }
-        #expect(!ClientRequest(.post, "/", fields: [:], length: .known(-1)).isValid)
-        #expect(ClientRequest(.other("PROPFIND"), "*", fields: [:]).isValid)
+        #expect(!RequestHead(.post, "/", fields: [:], length: .bytes(-1)).isValid)
+        #expect(RequestHead(.other("PROPFIND"), "*", fields: [:]).isValid)
     }
 
     @Test func `a response before the end of the request ends it, and the connection`() {
-        var exchange = ClientExchange(Self.post(.known(100)))
+        var exchange = ClientExchange(Self.post(.bytes(100)))
         exchange.write("abc")
         exchange.receive("HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n")
         #expect(exchange.record == ["head 413", "end", "closed"])
@@ -154,7 +154,7 @@ import Testing
     }
 
     @Test func `a server that takes nothing more may still answer`() {
-        var exchange = ClientExchange(Self.post(.known(100)))
+        var exchange = ClientExchange(Self.post(.bytes(100)))
         exchange.connection.write(Array("abc".utf8), at: exchange.now)
         #expect(exchange.connection.write(atMost: .max, at: exchange.now) { _, _ in nil } == 3)
         exchange.write("def")
@@ -170,7 +170,7 @@ import Testing
     }
 
     @Test func `a head has a time from the end of the request on`() {
-        var exchange = ClientExchange(Self.post(.known(2)))
+        var exchange = ClientExchange(Self.post(.bytes(2)))
         exchange.write("a")
         exchange.advance(by: .seconds(1_000))
         #expect(exchange.record == ["more"])
@@ -186,12 +186,12 @@ import Testing
 
     @Test func `a server that takes nothing is given up before its head, and heard after it`() {
         var before = ClientExchange(nil)
-        before.connection.send(Self.post(.known(1)), at: before.now)
+        before.connection.send(Self.post(.bytes(1)), at: before.now)
         before.now += .seconds(30)
         before.connection.advance(to: before.now)
         before.listen()
         #expect(before.record == ["failed writeStall", "closed"])
-        var after = ClientExchange(Self.post(.known(3)))
+        var after = ClientExchange(Self.post(.bytes(3)))
         after.receive("HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\n")
         after.connection.write(Array("abc".utf8), at: after.now)
         after.now += .seconds(30)
@@ -203,7 +203,7 @@ import Testing
 
     @Test func `the bytes of another protocol wait for a server that does not read`() {
         var exchange = ClientExchange(
-            ClientRequest(.get, "/", fields: ["Host": "a", "Upgrade": "websocket"])
+            RequestHead(.get, "/", fields: ["Host": "a", "Upgrade": "websocket"])
         )
         exchange.receive("HTTP/1.1 101 X\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
         exchange.connection.write(Array("abc".utf8), at: exchange.now)
@@ -261,7 +261,7 @@ import Testing
         #expect(exchange.connection.demand.reads == true)
     }
 
-    @Test func `a head that is kept stays, and one that is reused has nothing of the last`() {
+    @Test func `a head that is kept stays, and the next has nothing of the last`() {
         let connection = ClientConnection(limits: ClientLimits(), at: .origin)
         var kept: [ResponseHead] = []
         for (index, lines) in [["A: 1", "B: 22"], ["C: 3"], ["D: 4444", "E: 5"], [], ["F: 6"]]
@@ -273,8 +273,8 @@ import Testing
                 (["HTTP/1.1 204 x"] + lines + ["", ""]).joined(separator: "\r\n").utf8
             )
             connection.receive(bytes.span, at: .origin) { head, _ in
-                #expect(head.fields.map { "\($0): \($1)" } == lines && head.dropped == .none)
-                if index == 1 { kept.append(head) } else { head.drop(.hopByHop) }
+                #expect(head.fields.map { "\($0): \($1)" } == lines)
+                if index == 1 { kept.append(head) }
             } content: { _ in
             }
             #expect((try? connection.finish(at: .origin)) != nil)

@@ -14,7 +14,7 @@ struct ClientExchange: ~Copyable {
     private(set) var output: [UInt8] = []
     private(set) var taken = 0
 
-    init(_ request: ClientRequest?, limits: ClientLimits = ClientLimits()) {
+    init(_ request: RequestHead?, limits: ClientLimits = ClientLimits()) {
         connection = ClientConnection(limits: limits, at: .origin)
         if let request { connection.send(request, at: now) }
         settle()
@@ -22,7 +22,7 @@ struct ClientExchange: ~Copyable {
 
     var outputText: String { String(decoding: output, as: UTF8.self) }
 
-    mutating func send(_ request: ClientRequest) {
+    mutating func send(_ request: RequestHead) {
         connection.send(request, at: now)
         settle()
     }
@@ -97,7 +97,3 @@ struct ClientExchange: ~Copyable {
         ]
     }
 }
-
-// The tests do not change the heads that they share.
-extension ClientRequest: @unchecked Sendable {}
-extension ResponseHead: @unchecked Sendable {}

@@ -31,8 +31,8 @@ import Testing
                 fields.append(contentsOf: fields)
                 list += list
             case 4 where step % 3 == 0:
-                fields.removeAll()
-                list = []
+                fields.drop(.host)
+                list.removeAll { $0.name == "Host" }
             case 5: copies.append((fields, list.map { "\($0): \($1)" }))
             default:
                 fields.append(name, value)
@@ -45,25 +45,18 @@ import Testing
         for (copy, lines) in copies { #expect(copy.map { "\($0): \($1)" } == lines) }
     }
 
-    @Test func `a head that is used again sends what a new one sends`() throws {
-        func head(_ text: String) throws -> RequestHead {
-            try RequestHead.parse(Array(text.utf8), HTTPLimits())
-        }
-        let (used, new) = (ClientRequest(), ClientRequest())
-        used.pass(
-            try head("PUT /secret HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\nVia: x\r\n\r\n")
-        )
-        used.add(.forwardedFor, "192.0.2.1, and more than the next request has")
-        used.drop(.revealing)
-        (used.isUpgrade, used.expectsContinue) = (true, true)
-        (used.loginOwner, used.timeout) = ("ann", .seconds(1))
-        used.removeAll()
-        for request in [used, new] {
-            request.pass(try head("GET /?a HTTP/1.1\r\nHost: b\r\nVia: y\r\n\r\n"))
-            request.add(.requestID, "1")
-            let sent = "GET /?a HTTP/1.1\r\nHost: b\r\nVia: y\r\nX-Request-Id: 1\r\n\r\n"
-            #expect(ClientExchange(request).outputText == sent)
-        }
-        #expect(used == new)
+    @Test func `a head that is passed on leaves the received one as it was`() throws {
+        let text = "GET /?a HTTP/1.1\r\nHost: b\r\nConnection: close\r\nVia: y\r\nX: z\r\n\r\n"
+        let received = try RequestHead.parse(Array(text.utf8), HTTPLimits())
+        var passed = received.passedOn()
+        passed.drop(.revealing)
+        passed.add(.via, "own")
+        passed.add(.pingdLogin, "ann")
+        passed.add(.pingdTimeout, "1500")
+        passed.target = "/other?b"
+        #expect(passed.loginOwner == "ann" && passed.timeout == .milliseconds(1_500))
+        let sent = "GET /other?b HTTP/1.1\r\nHost: b\r\nX: z\r\nVia: own\r\n\r\n"
+        #expect(ClientExchange(passed).outputText == sent)
+        #expect(try received == RequestHead.parse(Array(text.utf8), HTTPLimits()))
     }
 }

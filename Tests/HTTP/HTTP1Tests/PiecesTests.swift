@@ -243,11 +243,10 @@ import Testing
     @Test func `the date of who made an answer stays`() {
         var one = Piecewise(Self.sized(1) + "a")
         let answer = ServerResponse(
-            .ok,
-            fields: ["Date": "Mon, 01 Jan 2024 00:00:00 GMT"],
+            ResponseHead(.ok, fields: ["Date": "Mon, 01 Jan 2024 00:00:00 GMT"]),
+            requestID: nil,
             date: Conversation.date
         )
-        answer.head.state.keepsDate = true
         _ = one.connection.stream(answer, length: 0, at: one.now)
         let text = one.taken()
         #expect(text.contains("\r\nDate: Mon, 01 Jan 2024 00:00:00 GMT\r\n"))

@@ -8,11 +8,11 @@ import Testing
 
 /// Messages that one node relays to another.
 @Suite(.scoped) struct ProxyFrameTests {
-    private static let request = ClientRequest(
+    private static let request = RequestHead(
         .other("PURGE"),
         "/a%2Fb?c=%FF",
         fields: ["X-One": "1", "X-Two": "a\tb"],
-        length: .known(5)
+        length: .bytes(5)
     )
     private static let response = ResponseHead(.ok, fields: ["ETag": "\"x\""], length: nil)
 
@@ -116,11 +116,11 @@ import Testing
 
     @Test func `what would begin another line, or no field, is refused`() throws {
         let heads = [
-            ClientRequest(.get, "/", fields: ["X": "a\r\nEvil: 1"]),
-            ClientRequest(.get, "/", fields: ["X Y": "a"]),
-            ClientRequest(.get, "/a b", fields: [:]), ClientRequest(.get, "x", fields: [:]),
-            ClientRequest(.other("A B"), "/", fields: [:]),
-            ClientRequest(.other("CONNECT"), "/", fields: [:]),
+            RequestHead(.get, "/", fields: ["X": "a\r\nEvil: 1"]),
+            RequestHead(.get, "/", fields: ["X Y": "a"]),
+            RequestHead(.get, "/a b", fields: [:]), RequestHead(.get, "x", fields: [:]),
+            RequestHead(.other("A B"), "/", fields: [:]),
+            RequestHead(.other("CONNECT"), "/", fields: [:]),
         ]
         for head in heads {
             #expect(fault(try #require(ProxyFrameWriter.request(head)), .request) == .invalid)
@@ -128,10 +128,10 @@ import Testing
     }
 
     @Test func `a head that cannot travel is not written`() {
-        let head = ClientRequest(.get, "/", fields: [:])
-        for number in 0...512 { head.fields.append("X-\(number)", "") }
+        var head = RequestHead(.get, "/", fields: [:])
+        for number in 0...512 { head.changeFields { $0.append("X-\(number)", "") } }
         #expect(ProxyFrameWriter.request(head) == nil)
-        head.fields = ["X": String(repeating: "x", count: 70_000)]
+        head = RequestHead(.get, "/", fields: ["X": String(repeating: "x", count: 70_000)])
         #expect(ProxyFrameWriter.request(head) == nil)
         #expect(ProxyFrameWriter.end(head.fields) == ProxyFrameWriter.end())
     }
@@ -143,9 +143,7 @@ import Testing
             "Transfer-Encoding": "chunked", "Content-Length": "3", "Trailer": "X-Sum", "B": "2",
         ]
         func forwardable(_ fields: HeaderFields) -> HeaderFields {
-            let request = ClientRequest(.get, "/", fields: fields)
-            request.dropHopByHop()
-            return request.fields
+            RequestHead(.get, "/", fields: fields).passedOn().fields
         }
         #expect(
             forwardable(fields) == ["A": "1", "Trailer": "X-Sum", "B": "2", "TE": "trailers"]

@@ -27,9 +27,9 @@ struct ResponseCase: CustomStringConvertible, Sendable {
     }
 
     /// The request of all cases: HEAD if the name says so, or else GET.
-    var request: ClientRequest {
+    var request: RequestHead {
         let isHead = description.hasPrefix("HEAD")
-        return ClientRequest(isHead ? .head : .get, "/", fields: ["Host": "a"])
+        return RequestHead(isHead ? .head : .get, "/", fields: ["Host": "a"])
     }
 
     /// Name, response and events of each case.

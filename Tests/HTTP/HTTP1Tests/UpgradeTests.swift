@@ -96,7 +96,7 @@ import Testing
 
     // MARK: The client's side
 
-    private static let asking = ClientRequest(
+    private static let asking = RequestHead(
         .get,
         "/chat",
         fields: ["Host": "a", "Upgrade": "echo"]
@@ -128,7 +128,7 @@ import Testing
     }
 
     @Test func `a change of protocol that nobody asked for is refused`() {
-        var exchange = ClientExchange(ClientRequest(.get, "/", fields: ["Host": "a"]))
+        var exchange = ClientExchange(RequestHead(.get, "/", fields: ["Host": "a"]))
         exchange.receive(Self.accepted)
         #expect(exchange.record == ["malformed upgrade", "closed"])
     }
@@ -144,7 +144,7 @@ import Testing
     }
 
     @Test func `a relayed request says that it asks for another protocol`() throws {
-        let head = ClientRequest(
+        let head = RequestHead(
             .get,
             "/chat",
             fields: ["Upgrade": "echo"],

@@ -7,10 +7,6 @@ import Synchronization
 import TestSupport
 import Testing
 
-// The tests do not change a head that another thread has.
-extension ClientRequest: @unchecked Sendable {}
-extension ResponseHead: @unchecked Sendable {}
-
 /// One call of a `RemoteListener`.
 enum UpstreamEvent: Equatable, Sendable {
     case taken(Int)
@@ -28,14 +24,14 @@ final class Asked: RemoteListener {
     private let consumes: Bool
 
     /// With `consumes`, the body is consumed at once.
-    init(_ client: UpstreamClient, _ request: ClientRequest, consumes: Bool = true) {
+    init(_ client: UpstreamClient, _ request: RequestHead, consumes: Bool = true) {
         self.consumes = consumes
         // Under the lock, so that no event is handled before `own` is set.
-        own.withLock { own in own = client.request({ request.copy() }, for: self) }
+        own.withLock { own in own = client.request(request, for: self) }
     }
 
     convenience init(_ client: UpstreamClient, get target: String) {
-        self.init(client, ClientRequest(.get, target, fields: [:]))
+        self.init(client, RequestHead(.get, target, fields: [:]))
     }
 
     private func hear(_ event: UpstreamEvent) { events.withLock { $0.append(event) } }

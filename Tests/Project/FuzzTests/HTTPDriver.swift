@@ -128,12 +128,17 @@ struct HTTPDriver: ~Copyable {
         _ body: [UInt8]
     ) -> ServerEffect {
         let text = String(decoding: body, as: UTF8.self)
-        let answer = ServerResponse(status, body: body, requestID: text, date: Self.date)
-        answer.head.fields.append("X-Path", head.path)
-        answer.head.fields.append("X-Text", text)
-        answer.head.fields.append(text, head.path)
-        answer.head.fields.append("Content-Length", "7")
-        if head.path.utf8.count % 7 == 3 { answer.head.fields.append("Connection", "close") }
+        var fields: HeaderFields = ["X-Path": head.path, "X-Text": text]
+        fields.append(text, head.path)
+        fields.append("Content-Length", "7")
+        if head.path.utf8.count % 7 == 3 { fields.append("Connection", "close") }
+        let answer = ServerResponse(
+            status,
+            fields: fields,
+            body: body,
+            requestID: text,
+            date: Self.date
+        )
         let hasContent = status.allowsContent && head.method != .head
         record.responses.append(.final(hasContent: hasContent))
         return connection.respond(answer, at: .origin)

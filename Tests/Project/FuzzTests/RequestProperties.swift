@@ -28,11 +28,11 @@ enum RequestProperties {
             fields.append(words[2], words[3])
         }
         let isChunked = choice & 1 == 1
-        let request = ClientRequest(
+        let request = RequestHead(
             HTTPMethod(words[0]),
             words[1],
             fields: fields,
-            length: isChunked ? .chunked : .known(body.count)
+            length: isChunked ? .chunked : .bytes(body.count)
         )
         guard request.isValid else { return }
         let output = try output(of: request, body, cut, trailers: fields)
@@ -40,7 +40,7 @@ enum RequestProperties {
     }
 
     private static func output(
-        of request: ClientRequest,
+        of request: RequestHead,
         _ body: [UInt8],
         _ cut: UInt8,
         trailers: HeaderFields
@@ -67,7 +67,7 @@ enum RequestProperties {
     /// A server reads the request, unless it has another opinion of the target.
     private static func checkReading(
         of output: [UInt8],
-        _ request: ClientRequest,
+        _ request: RequestHead,
         _ body: [UInt8]
     ) throws(BrokenProperty) {
         var server = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)

@@ -63,7 +63,7 @@ enum ResponseProperties {
     ) throws(BrokenProperty) -> Record {
         let connection = ClientConnection(limits: limits, at: .origin)
         let method: HTTPMethod = choice & 1 == 1 ? .head : .get
-        connection.send(ClientRequest(method, "/", fields: ["Host": "a"]), at: .origin)
+        connection.send(RequestHead(method, "/", fields: ["Host": "a"]), at: .origin)
         _ = connection.write(atMost: .max, at: .origin) { $0.count + $1.count }
         var record = Record()
         for piece in pieces {

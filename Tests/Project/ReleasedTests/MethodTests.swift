@@ -288,9 +288,9 @@ import Testing
     ///
     /// `ProxyFrameTests` show that what is written is read again.
     @Test func `the frames of the proxy have the bytes that were released`() throws {
-        let plain = ClientRequest(.get, "/", fields: [:], length: .none)
-        let (waiting, upgrade) = (plain.copy(), plain.copy())
-        (waiting.length, waiting.expectsContinue) = (.known(258), true)
+        let plain = RequestHead(.get, "/", fields: [:], length: .none)
+        var (waiting, upgrade) = (plain, plain)
+        (waiting.length, waiting.expectsContinue) = (.bytes(258), true)
         (upgrade.length, upgrade.isUpgrade) = (.chunked, true)
         let switched = ResponseHead(HTTPStatus(101), fields: ["Upgrade": "websocket"])
         let refusals: [String: ProxyRefusal.Code] = [

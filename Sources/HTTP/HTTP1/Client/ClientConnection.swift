@@ -33,7 +33,7 @@ package final class ClientConnection {
 
     private let limits: ClientLimits
     let reader: ResponseReader
-    /// `ClientRequest.timeout` of the current request.
+    /// `RequestHead.timeout` of the current request.
     private var timeout: Duration?
     private var phase = Phase.idle
     private var sending = Sending.done
@@ -64,7 +64,7 @@ package final class ClientConnection {
     package var isIdle: Bool { phase == .idle && !peerHasEnded }
 
     /// Sends the head of a valid request over an idle connection.
-    package func send(_ request: ClientRequest, at now: Instant) {
+    package func send(_ request: RequestHead, at now: Instant) {
         precondition(isIdle, "a connection that is busy")
         assert(request.isValid, "a request that cannot be sent")
         phase = .head
@@ -74,11 +74,11 @@ package final class ClientConnection {
         since = now
         lastWrite = now
         lastProgress = now
-        output.append { request.appendHead(to: &$0) }
+        output.append { request.append(to: &$0) }
         sending =
             switch request.length {
-            case .none, .known(0): .done
-            case .known(let count): .known(count)
+            case .none, .bytes(0): .done
+            case .bytes(let count): .known(count)
             case .chunked: .chunked
             }
     }
@@ -204,7 +204,7 @@ package final class ClientConnection {
         if phase == .idle { phase = .closed }
         guard isBusy else { return }
         func take(_ head: ResponseHead, _ body: BodyLength?) {
-            if reader.framing == nil { since = now } else { phase = .body }
+            if head.status.isInterim { since = now } else { phase = .body }
             if head.status == .switchingProtocols { sending = .upgraded }
             takeHead(head, body)
         }
@@ -242,10 +242,8 @@ package final class ClientConnection {
             throw cause
         }
         guard isComplete else {
-            guard phase == .body else { return nil }
             // An idle stream keeps no buffer.
-            output.dropSpare()
-            reader.dropSpare()
+            if phase == .body { output.dropSpare() }
             return nil
         }
         // Bytes behind the response belong to no request. Behind a request that was not sent whole,

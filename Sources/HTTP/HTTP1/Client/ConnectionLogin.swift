@@ -15,12 +15,10 @@ package enum ConnectionLogin: Equatable, Sendable {
     /// Most challenges; with more, one client could keep the connection from all that wait.
     private static let stepLimit: Int = 4
 
-    package var isAbsent: Bool { self == .absent }
-    package var isOver: Bool { self == .over }
     package var owner: String? { if case .challenged(let owner, _) = self { owner } else { nil } }
 
-    package mutating func note(_ response: ResponseHead, to request: ClientRequest) {
-        guard self != .absent || request.logsInConnection else { return }
+    package mutating func note(_ response: ResponseHead, to request: RequestHead) {
+        guard self != .absent || request.fields.logsInConnection else { return }
         let steps: Int = if case .challenged(_, let steps) = self { steps + 1 } else { 1 }
         guard response.status == .unauthorized, response.fields.continuesLogin,
             steps <= Self.stepLimit, let owner = request.loginOwner

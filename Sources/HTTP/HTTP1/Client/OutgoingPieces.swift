@@ -6,6 +6,13 @@ struct OutgoingPieces: Sendable {
         var bytes: [UInt8]
         /// How many of the bytes are content, not framing.
         var content: Int
+
+        /// Returns how many of `count` more written bytes are known to be content.
+        mutating func credit(_ count: Int, after written: Int) -> Int {
+            guard content == bytes.count - written else { return 0 }
+            content -= count
+            return count
+        }
     }
 
     /// From this size on, a piece is not copied.
@@ -90,10 +97,9 @@ struct OutgoingPieces: Sendable {
             written = 0
         } else {
             // A body of megabytes must show its progress.
-            if !pieces.isEmpty, pieces[first].content == pieces[first].bytes.count - written {
-                pieces[first].content -= left
-                done += left
-            }
+            done +=
+                pieces.isEmpty
+                ? open.credit(left, after: written) : pieces[first].credit(left, after: written)
             written += left
         }
         content -= done

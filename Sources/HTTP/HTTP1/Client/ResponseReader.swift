@@ -11,8 +11,6 @@ final class ResponseReader {
     private let headLimits: HeadLimits
     private let interimLimit: Int
     private var parser = ResponseParser()
-    /// The last head, whose memory the next one takes if nothing else refers to it.
-    private var head: ResponseHead?
     private var decoder = BodyDecoder(.none)
     private(set) var unparsed: [UInt8] = []
     private var isToHead: Bool = false
@@ -35,9 +33,9 @@ final class ResponseReader {
     }
 
     /// Expects the response to `request`; the last one must have been complete, without surplus.
-    func expect(_ request: ClientRequest) {
+    func expect(_ request: RequestHead) {
         isToHead = request.method == .head
-        upgradeOffer = request.contains(.upgrade) ? UpgradeOffer(request[.upgrade]) : nil
+        upgradeOffer = request.fields[.upgrade].flatMap { UpgradeOffer($0) }
         (interimCount, framing) = (0, nil)
     }
 
@@ -53,10 +51,7 @@ final class ResponseReader {
         decoder.trailers.isEmpty ? HeaderFields() : exchange(&decoder, with: .init(.none)).trailers
     }
 
-    /// Frees the memory of the head, while a body goes on.
-    func dropSpare() { head = nil }
-
-    /// Lends each head, with the length of its body, and then the content.
+    /// Hands over each head with the length of its body, and then lends the content.
     func read(
         _ bytes: borrowing Span<UInt8>,
         at now: Instant,
@@ -85,18 +80,17 @@ final class ResponseReader {
         var index: Int = 0
         do throws(ResponseFault) {
             while case .none = framing {
-                let head: ResponseHead = unusedHead()
                 guard
-                    let (found, count) = try parser.advance(
+                    let (head, found, count) = try parser.advance(
                         bytes.extracting(index...),
-                        into: head,
                         isToHead: isToHead,
                         headLimits
                     )
                 else { return index }
                 index += count
                 try begin(head, found, at: now)
-                takeHead(head, head.status.code < 200 ? BodyLength.none : found.body)
+                let body: BodyLength? = head.status.code < 200 ? BodyLength.none : found.body
+                takeHead(head, body)
             }
             index += try readBody(bytes.extracting(index...), takeContent)
         } catch {
@@ -106,15 +100,6 @@ final class ResponseReader {
         guard decoder.isComplete else { return index }
         if index < bytes.count { hasSurplus = true }
         return bytes.count
-    }
-
-    private func unusedHead() -> ResponseHead {
-        if isKnownUniquelyReferenced(&head), let head { return head }
-        var fields = HeaderFields()
-        fields.reserve(480, fields: FieldSection.usualCount)
-        let new = ResponseHead(.ok, fields: fields)
-        head = new
-        return new
     }
 
     private func begin(_ head: ResponseHead, _ found: ResponseFraming, at now: Instant)

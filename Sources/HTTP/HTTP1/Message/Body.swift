@@ -190,7 +190,7 @@ struct BodyDecoder: Equatable, Sendable {
             guard trailerFields <= limits.fields else {
                 throw .tooManyFields(limit: limits.fields)
             }
-            let field = try FieldLine(bytes, line)
+            let field = try FieldLine(bytes, line, colon: bytes.colon(in: line))
             if keepsTrailers { trailers.append(field, of: bytes) }
             return count
         }
@@ -198,13 +198,22 @@ struct BodyDecoder: Equatable, Sendable {
 }
 
 /// How the end of a body is found (RFC 9112 §6.3).
-package enum BodyLength: Hashable, Sendable {
+package enum BodyLength: BitwiseCopyable, Hashable, Sendable {
     /// There is no content.
     case none
-    /// `Content-Length`, above zero.
+    /// `Content-Length`; a parser gives `none` for zero.
     case bytes(Int)
     /// `Transfer-Encoding: chunked`.
     case chunked
+
+    /// The number of bytes, if known.
+    package var count: Int? {
+        switch self {
+        case .none: 0
+        case .bytes(let count): count
+        case .chunked: nil
+        }
+    }
 }
 
 /// The next part of a request's body, read with `ServerConnection.nextPiece`.

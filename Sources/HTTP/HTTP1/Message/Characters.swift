@@ -160,7 +160,16 @@ extension Span<UInt8> {
     }
 
     /// The index of the first control character but the tab from `start` on; else `end`.
+    @inline(__always)
     func firstControl(from start: Int, to end: Int) -> Int {
+        let index: Int = firstUnprintable(from: start, to: end)
+        guard index < end, self[index] != ASCII.carriageReturn else { return index }
+        return firstControl(amongAnyFrom: index, to: end)
+    }
+
+    /// The same with a dearer test, which passes over bytes above ASCII.
+    @inline(never)
+    private func firstControl(amongAnyFrom start: Int, to end: Int) -> Int {
         var index: Int = start
         while true {
             index = search(from: index, to: end) { word, ones in
@@ -178,6 +187,12 @@ extension Span<UInt8> {
             let zeros: UInt64 = word ^ (ones &* UInt64(byte))
             return (zeros &- ones) & ~zeros
         }
+    }
+
+    /// The index of the first colon of a line; its end if there is none.
+    @inline(__always)
+    func colon(in line: Range<Int>) -> Int {
+        first(ASCII.colon, from: line.lowerBound, to: line.upperBound)
     }
 
     /// Looks at eight bytes at once: `mark` sets the high bit of the first that is wanted.
@@ -215,9 +230,7 @@ extension Span<UInt8> {
     /// Whether the bytes in `range` may be the value of a field.
     @inline(__always)
     func isFieldValue(_ range: Range<Int>) -> Bool {
-        let index: Int = firstUnprintable(from: range.lowerBound, to: range.upperBound)
-        return index == range.upperBound
-            || firstControl(from: index, to: range.upperBound) == range.upperBound
+        firstControl(from: range.lowerBound, to: range.upperBound) == range.upperBound
     }
 
     func string(_ range: Range<Int>) -> String {
@@ -244,12 +257,6 @@ struct LineScanner: Equatable, Sendable {
         case tooLong
         case flaw(RequestFlaw)
     }
-
-    /// Where the next line begins; `nil` if a part of it has been scanned.
-    var unscannedLine: Int? { scanned == lineStart ? lineStart : nil }
-
-    /// Goes on behind lines that were read otherwise, if `end` is ahead.
-    mutating func skip(to end: Int) { if end > scanned { (lineStart, scanned) = (end, end) } }
 
     /// The next line of `bytes`, which must begin with the same byte at each call.
     @inline(__always)

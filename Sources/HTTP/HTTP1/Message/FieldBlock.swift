@@ -82,9 +82,9 @@ package struct FieldBlock {
         } else if !isPseudo {
             add(line: name, value)
         } else if isCalled(":path") {
-            path = store(value)
+            path = fields.store(value)
         } else if isCalled(":method") {
-            method = store(value)
+            method = fields.store(value)
         } else if !isCalled(":scheme") || !Self.isWebScheme(value.span) {
             fail(.malformed)
         }
@@ -96,10 +96,6 @@ package struct FieldBlock {
     /// With another scheme, libnghttp2 lets a whole URL pass as the path.
     private static func isWebScheme(_ scheme: borrowing Span<UInt8>) -> Bool {
         scheme.holds("https", at: scheme.indices) || scheme.holds("http", at: scheme.indices)
-    }
-
-    private mutating func store(_ value: Bytes) -> Range<Int> {
-        fields.edit(bytes: value.count, fields: 0) { $0.write { $0.put(bytes: value) } }
     }
 
     /// A request must not be routed by one host, and reach the application with another.
@@ -142,7 +138,14 @@ package struct FieldBlock {
         if hasBody, section.facts.framing.length == nil {
             ("chunked" as StaticString).withUTF8Buffer { add("transfer-encoding", $0) }
         }
-        let line: Range<Int> = writeRequestLine()
+        let written: Range<Int> = writeRequestLine()
+        let (line, length): (RequestLine, BodyLength) = try check(written)
+        (method, path, authority) = (0..<0, 0..<0, nil)
+        let whole: HeaderFields = exchange(&fields, with: HeaderFields())
+        return RequestHead(whole, line: line, facts: section.facts, length: length)
+    }
+
+    private func check(_ line: Range<Int>) throws(Failure) -> (RequestLine, BodyLength) {
         let text: Span<UInt8> = fields.storage.span
         guard case .none = failure, text.isFieldValue(line) else { throw .malformed }
         guard !text.holds("CONNECT", at: method) else {
@@ -156,7 +159,7 @@ package struct FieldBlock {
             }
             let parsed = try RequestLine(text, line, limits)
             if let fault { throw fault }
-            return try RequestHead(fields, line: parsed, facts: section.facts)
+            return (parsed, try section.facts.bodyLength(parsed.version))
         } catch {
             throw .refused(error)
         }

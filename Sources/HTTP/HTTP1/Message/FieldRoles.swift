@@ -2,13 +2,12 @@
 
 /// The reasons for which a field may be left out; the parser finds them once, by the field's name.
 ///
-/// So a filter is a mask: nothing is removed from a head, and its writer skips each field that has
-/// one of the mask's roles. `X-Real-IP`, for example, is `ofProxies`, which the mask of a visitor
-/// has, and that of a trusted proxy lacks.
+/// So a filter is a mask, and compares no names. `X-Real-IP`, for example, is `ofProxies`, which
+/// the mask of a visitor has, and that of a trusted proxy lacks.
 ///
-/// CGI and its successors turn a hyphen into an underscore (RFC 3875 §4.1.18), and PHP does so with
-/// a dot too. So `X_Real_IP` and `X.Real.IP` are *aliases* of `X-Real-IP`. Here, a name with any
-/// other sign than a hyphen is an alias.
+/// CGI and its successors turn a hyphen into an underscore (RFC 3875 §4.1.18), and PHP does so
+/// with a dot too. So `X_Real_IP` and `X.Real.IP` are *aliases* of `X-Real-IP`. Here, a name with
+/// any other sign than a hyphen is an alias.
 ///
 /// Not an `OptionSet`, whose literals take thousands of instructions in another target.
 @usableFromInline
@@ -64,8 +63,6 @@ package struct FieldRoles: BitwiseCopyable, Hashable, Sendable {
     @inlinable package static func |= (one: inout Self, other: Self) { one = one | other }
 
     @inlinable package func meets(_ other: Self) -> Bool { bits & other.bits != 0 }
-
-    func without(_ other: Self) -> Self { Self(bits & ~other.bits) }
 
     /// All names with a role; one that ends with a hyphen stands for all that begin with it.
     static var names: [(FieldRoles, [StaticString])] {

@@ -31,21 +31,14 @@ struct FieldSection: Equatable, Sendable {
     }
 
     /// Returns `nil` when the editor is full.
-    @inline(__always)
+    @inline(never)
     private mutating func read(
         _ bytes: borrowing Span<UInt8>,
         with scanner: inout LineScanner,
         by editor: inout HeaderFields.Editor,
         _ limits: HeadLimits
     ) throws(HTTPFault) -> Bool? {
-        while true {
-            let end: Int = try readUsualLines(bytes, from: scanner.unscannedLine, &editor, limits)
-            scanner.skip(to: end)
-            if end > 0, bytes.count >= end &+ 2, bytes.holds("\r\n", at: end..<end &+ 2) {
-                scanner.skip(to: end &+ 2)
-                return true
-            }
-            guard editor.hasRoomForEntry else { return nil }
+        while editor.hasRoomForEntry {
             let room: Int = limits.fieldBytes &- byteCount
             switch scanner.next(in: bytes, limit: room, isLenient: limits.isOfResponse) {
             case .more: return false
@@ -53,36 +46,12 @@ struct FieldSection: Equatable, Sendable {
             case .tooLong: throw .fieldsTooLarge(limit: limits.fieldBytes)
             case .line(let line):
                 guard !line.isEmpty else { return true }
-                editor.add(try entry(line, bytes, after: editor.summary.count, limits))
+                try admit(line, after: editor.summary.count, limits)
+                let field = try FieldLine(bytes, line, colon: bytes.colon(in: line))
+                editor.add(try entry(field, isLine: field.isPlain(in: bytes), bytes, limits))
             }
         }
-    }
-
-    /// Adds whole lines of the form `FieldLine.init(usual:)` within the limits; returns their end.
-    ///
-    /// Most lines are such, and take 250 instructions each, where `entry` needs 440.
-    @inline(never)
-    private mutating func readUsualLines(
-        _ bytes: borrowing Span<UInt8>,
-        from first: Int?,
-        _ editor: inout HeaderFields.Editor,
-        _ limits: HeadLimits
-    ) throws(HTTPFault) -> Int {
-        guard let first, first >= 2, bytes[first &- 2] == ASCII.carriageReturn else { return 0 }
-        let stop: Int = min(bytes.count, first + limits.fieldBytes - byteCount)
-        var start: Int = first
-        while editor.hasRoomForEntry, editor.summary.count < limits.fields {
-            let end: Int = bytes.firstUnprintable(from: start, to: bytes.count)
-            guard end &+ 2 <= stop, bytes[end] == ASCII.carriageReturn,
-                bytes[end &+ 1] == ASCII.lineFeed,
-                case let colon = bytes.first(ASCII.colon, from: start, to: end),
-                let field = FieldLine(usual: start, colon, end, in: bytes)
-            else { break }
-            editor.add(try entry(field, isLine: true, bytes, limits))
-            start = end &+ 2
-        }
-        byteCount &+= start &- first
-        return start
+        return nil
     }
 
     /// Adds a line that `editor` has written; returns false if it is not the field that was meant.
@@ -92,25 +61,16 @@ struct FieldSection: Equatable, Sendable {
         by editor: inout HeaderFields.Editor,
         _ limits: HeadLimits
     ) throws(HTTPFault) -> Bool {
-        let (start, end): (Int, Int) = (line.lowerBound, line.upperBound)
-        let (text, count): (HeaderFields.Bytes, Int) = (editor.text, editor.summary.count)
-        if text.span.firstUnprintable(from: start, to: end) == end,
-            let field = FieldLine(usual: start, start &+ nameLength, end, in: text.span)
-        {
-            try admit(line, after: count, limits)
-            editor.add(try entry(field, isLine: true, text.span, limits))
-            return true
+        let text: HeaderFields.Bytes = editor.text
+        let colon: Int = text.span.colon(in: line)
+        guard colon == line.lowerBound &+ nameLength, text.span.isFieldValue(line) else {
+            return false
         }
-        guard Self.isLine(line, colon: start &+ nameLength, in: text.span) else { return false }
-        editor.add(try entry(line, text.span, after: count, limits))
+        try admit(line, after: editor.summary.count, limits)
+        let field = try FieldLine(text.span, line, colon: colon)
+        let isLine: Bool = field.value.lowerBound == colon &+ 2
+        editor.add(try entry(field, isLine: isLine, text.span, limits))
         return true
-    }
-
-    private static func isLine(_ line: Range<Int>, colon: Int, in text: borrowing Span<UInt8>)
-        -> Bool
-    {
-        text.first(ASCII.colon, from: line.lowerBound, to: line.upperBound) == colon
-            && text.isFieldValue(line)
     }
 
     /// Counts a line that follows `count` others against the limits.
@@ -123,22 +83,6 @@ struct FieldSection: Equatable, Sendable {
         guard byteCount <= limits.fieldBytes else {
             throw .fieldsTooLarge(limit: limits.fieldBytes)
         }
-    }
-
-    /// Parses any line that follows a line feed; see `FieldLine`.
-    private mutating func entry(
-        _ line: Range<Int>,
-        _ bytes: borrowing Span<UInt8>,
-        after count: Int,
-        _ limits: HeadLimits
-    ) throws(HTTPFault) -> HeaderFields.Entry {
-        try admit(line, after: count, limits)
-        let field = try FieldLine(bytes, line)
-        let colon: Int = field.name.upperBound
-        let isLine: Bool =
-            field.value.lowerBound == colon &+ 2 && bytes[colon &+ 1] == ASCII.space
-            && bytes[line.lowerBound &- 2] == ASCII.carriageReturn
-        return try entry(field, isLine: isLine, bytes, limits)
     }
 
     @inline(__always)
@@ -174,23 +118,19 @@ struct FieldLine: Equatable {
     let meaning: FieldName
 
     var token: FieldToken { meaning.token }
+
+    /// Whether the line, which follows a line feed, stands there as this program would write it.
+    @inline(__always)
+    fileprivate func isPlain(in bytes: borrowing Span<UInt8>) -> Bool {
+        value.lowerBound == name.upperBound &+ 2 && bytes[name.upperBound &+ 1] == ASCII.space
+            && bytes[name.lowerBound &- 2] == ASCII.carriageReturn
+    }
 }
 
 extension FieldLine {
-    /// Takes a line of printable ASCII with a listed name, a colon, one space, and a trimmed value.
-    @inline(__always)
-    init?(usual start: Int, _ colon: Int, _ end: Int, in bytes: borrowing Span<UInt8>) {
-        name = Range(uncheckedBounds: (start, colon))
-        guard colon &+ 2 < end, bytes[colon &+ 1] == ASCII.space, bytes[colon &+ 2] != ASCII.space,
-            bytes[end &- 1] != ASCII.space, let listed = FieldName(listed: name, in: bytes)
-        else { return nil }
-        value = Range(uncheckedBounds: (colon &+ 2, end))
-        meaning = listed
-    }
-
     /// Parses `range`, which must not be empty, nor have control characters other than the tab.
-    init(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) throws(HTTPFault) {
-        let colon: Int = bytes.first(ASCII.colon, from: range.lowerBound, to: range.upperBound)
+    @inline(__always)
+    init(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>, colon: Int) throws(HTTPFault) {
         name = Range(uncheckedBounds: (range.lowerBound, colon))
         // A listed name needs no check of its characters.
         if colon < range.upperBound, let listed = FieldName(listed: name, in: bytes) {
@@ -202,6 +142,7 @@ extension FieldLine {
     }
 
     /// Throws unless the line begins with a token and a colon.
+    @inline(never)
     private static func unlistedName(startOf line: borrowing Span<UInt8>) throws(HTTPFault)
         -> FieldName
     {

@@ -4,11 +4,11 @@ import TextForms
 
 /// An ordered list of fields, whose names are compared without case (RFC 9110 §5).
 ///
-/// One array holds all of it: the text, an `Entry` for each field, and a `Summary`. So a head takes
-/// one allocation, however many fields it has, and passes on as one reference. Only this file
-/// knows the layout:
+/// One array holds all of it: the text, an `Entry` for each field, a `Summary`, and what a request
+/// says beside its fields. So a head takes one allocation, however many fields it has, and passes
+/// on as one reference. Only this file knows the layout:
 ///
-///     | text | room for text | entries | room for entries | summary |
+///     | text | room for text | entries | room for entries | summary | request |
 ///
 /// The text has the names and values, possibly with other bytes between them. Strings are created
 /// on access.
@@ -63,8 +63,8 @@ package struct HeaderFields: Sendable {
         /// The same field in a text that has `count` more bytes before it.
         func moved(by count: Int) -> Entry {
             var moved: Entry = self
-            moved.nameStart += UInt32(count)
-            moved.valueStart += UInt32(count)
+            moved.nameStart &+= UInt32(count)
+            moved.valueStart &+= UInt32(count)
             return moved
         }
 
@@ -92,6 +92,14 @@ package struct HeaderFields: Sendable {
         fileprivate(set) var roles: FieldRoles = .none
 
         fileprivate var entryEnd: Int { entryStart &+ count &* entryBytes }
+
+        @inline(__always)
+        fileprivate mutating func add(_ token: FieldToken, _ further: FieldRoles) {
+            count &+= 1
+            repeatedTokens |= tokens & token.bit
+            tokens |= token.bit
+            roles |= further
+        }
     }
 
     struct Entries: RandomAccessCollection {
@@ -118,17 +126,14 @@ package struct HeaderFields: Sendable {
 
         /// The text, and the room behind it.
         var text: Bytes { Bytes(start: bytes.baseAddress, count: summary.entryStart) }
-        var hasRoomForEntry: Bool { summary.entryEnd &+ entryBytes <= bytes.count &- summaryBytes }
+        var hasRoomForEntry: Bool { summary.entryEnd &+ entryBytes <= bytes.count &- tailBytes }
 
         @inline(__always)
         mutating func add(_ entry: Entry) {
             precondition(hasRoomForEntry, "more fields than there is room for")
             UnsafeMutableRawBufferPointer(bytes)
                 .storeBytes(of: entry, toByteOffset: summary.entryEnd, as: Entry.self)
-            summary.count &+= 1
-            summary.repeatedTokens |= summary.tokens & entry.token.bit
-            summary.tokens |= entry.token.bit
-            summary.roles |= entry.roles
+            summary.add(entry.token, entry.roles)
         }
 
         /// Returns the range of what `body` writes.
@@ -158,6 +163,20 @@ package struct HeaderFields: Sendable {
         mutating func removeEntries() {
             summary = Summary(byteCount: summary.byteCount, entryStart: summary.entryStart)
         }
+
+        /// Closes the gaps of the entries that have one of the roles.
+        @inline(__always)
+        mutating func removeEntries(with roles: FieldRoles) {
+            var kept = Summary(byteCount: summary.byteCount, entryStart: summary.entryStart)
+            let room = UnsafeMutableRawBufferPointer(bytes)[summary.entryStart..<summary.entryEnd]
+            UnsafeMutableRawBufferPointer(rebasing: room).withMemoryRebound(to: Entry.self) { all in
+                for index in all.indices where !all[index].roles.meets(roles) {
+                    if kept.count < index { all[kept.count] = all[index] }
+                    kept.add(all[index].token, all[index].roles)
+                }
+            }
+            summary = kept
+        }
     }
 
     package typealias Bytes = UnsafeBufferPointer<UInt8>
@@ -172,9 +191,30 @@ package struct HeaderFields: Sendable {
         storage.withUnsafeBytes { bytes in
             guard !bytes.isEmpty else { return Summary() }
             return bytes.loadUnaligned(
-                fromByteOffset: bytes.count &- summaryBytes,
+                fromByteOffset: bytes.count &- tailBytes,
                 as: Summary.self
             )
+        }
+    }
+
+    /// Belongs to the `RequestHead` of these fields.
+    @inline(__always) var request: RequestHead.Layout {
+        get {
+            storage.withUnsafeBytes { bytes in
+                precondition(!bytes.isEmpty, "a request without a target")
+                let offset: Int = bytes.count &- requestBytes
+                return bytes.loadUnaligned(fromByteOffset: offset, as: RequestHead.Layout.self)
+            }
+        }
+        set {
+            reserve(0, fields: 0)
+            storage.withUnsafeMutableBytes {
+                $0.storeBytes(
+                    of: newValue,
+                    toByteOffset: $0.count &- requestBytes,
+                    as: RequestHead.Layout.self
+                )
+            }
         }
     }
 
@@ -210,13 +250,23 @@ package struct HeaderFields: Sendable {
         }
     }
 
+    /// Whether there is a buffer, and it has the size of a usual head.
+    package var isWorthKeeping: Bool { (1...Self.zeros.count).contains(storage.count) }
+
+    /// Forgets fields and text, and keeps the buffer for the next ones.
+    package mutating func removeAll() {
+        guard isWorthKeeping else { return storage = [] }
+        let empty = Summary(entryStart: summary.entryStart)
+        storage.withUnsafeMutableBytes { Self.store(empty, in: $0) }
+    }
+
     /// Makes room for fields with `count` bytes, so that they are appended without further copies.
     @inline(__always)
     package mutating func reserve(_ count: Int, fields: Int = 8) {
         let now: Summary = summary
         guard
             count > now.entryStart &- now.byteCount
-                || now.entryEnd &+ fields &* entryBytes > storage.count &- summaryBytes
+                || now.entryEnd &+ fields &* entryBytes > storage.count &- tailBytes
         else { return }
         grow(bytes: count, fields: fields)
     }
@@ -231,9 +281,9 @@ package struct HeaderFields: Sendable {
         // Entries are aligned.
         next.entryStart = (size(former.byteCount, count, in: former.entryStart) + 7) & ~7
         let places: Int =
-            Swift.max(0, storage.count - summaryBytes - former.entryStart) / entryBytes
+            Swift.max(0, storage.count - tailBytes - former.entryStart) / entryBytes
         let total: Int =
-            next.entryStart + size(former.count, fields, in: places) * entryBytes + summaryBytes
+            next.entryStart + size(former.count, fields, in: places) * entryBytes + tailBytes
         // `Array(repeating:count:)` looks its type up at run time, which takes as long as all this.
         var larger: [UInt8] =
             total <= Self.zeros.count
@@ -242,9 +292,13 @@ package struct HeaderFields: Sendable {
             Self.store(next, in: target)
             guard !storage.isEmpty else { return }
             storage.withUnsafeBytes { source in
-                target.copyMemory(from: .init(rebasing: source[..<former.byteCount]))
-                UnsafeMutableRawBufferPointer(rebasing: target[next.entryStart...])
-                    .copyMemory(from: .init(rebasing: source[former.entryStart..<former.entryEnd]))
+                func copy(_ part: Range<Int>, to start: Int) {
+                    UnsafeMutableRawBufferPointer(rebasing: target[start...])
+                        .copyMemory(from: .init(rebasing: source[part]))
+                }
+                copy(0..<former.byteCount, to: 0)
+                copy(former.entryStart..<former.entryEnd, to: next.entryStart)
+                copy(source.count - requestBytes..<source.count, to: total - requestBytes)
             }
         }
         storage = larger
@@ -252,15 +306,10 @@ package struct HeaderFields: Sendable {
 
     @inline(__always)
     private static func store(_ summary: Summary, in bytes: UnsafeMutableRawBufferPointer) {
-        bytes.storeBytes(of: summary, toByteOffset: bytes.count &- summaryBytes, as: Summary.self)
-    }
-
-    /// Removes all fields, and keeps the memory unless a copy shares it.
-    mutating func removeAll() {
-        guard !storage.isEmpty else { return }
-        edit(bytes: 0, fields: 0) { $0.summary = Summary(entryStart: $0.summary.entryStart) }
+        bytes.storeBytes(of: summary, toByteOffset: bytes.count &- tailBytes, as: Summary.self)
     }
 }
 
 private var entryBytes: Int { MemoryLayout<HeaderFields.Entry>.stride }
-private var summaryBytes: Int { MemoryLayout<HeaderFields.Summary>.stride }
+private var requestBytes: Int { MemoryLayout<RequestHead.Layout>.stride }
+private var tailBytes: Int { MemoryLayout<HeaderFields.Summary>.stride &+ requestBytes }

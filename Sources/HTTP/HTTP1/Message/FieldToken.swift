@@ -26,6 +26,7 @@ package enum FieldToken: UInt8, BitwiseCopyable, CaseIterable, Sendable {
     case lastModified
     case maxForwards
     case origin
+    case pingdLogin
     case pingdTimeout
     case priority
     case referer
@@ -74,6 +75,7 @@ package enum FieldToken: UInt8, BitwiseCopyable, CaseIterable, Sendable {
         case .lastModified: "Last-Modified"
         case .maxForwards: "Max-Forwards"
         case .origin: "Origin"
+        case .pingdLogin: "Pingd-Login"
         case .pingdTimeout: "Pingd-Timeout"
         case .priority: "Priority"
         case .referer: "Referer"
@@ -103,8 +105,6 @@ package enum FieldToken: UInt8, BitwiseCopyable, CaseIterable, Sendable {
 
     /// The token's place in a set of tokens.
     var bit: UInt64 { 1 &<< UInt64(rawValue) }
-
-    var roles: FieldRoles { FieldName(self).roles }
 }
 
 /// Searches and changes fields by their token, which must not be `other`.
@@ -114,19 +114,13 @@ extension HeaderFields {
 
     package func contains(_ token: FieldToken) -> Bool { summary.tokens & token.bit != 0 }
 
-    /// Whether there is such a field, and has none of the roles.
-    @inline(__always)
-    func contains(_ token: FieldToken, except roles: FieldRoles) -> Bool {
-        contains(token) && !token.roles.meets(roles)
-    }
-
     /// Lends the value of the first such field, if there is one.
     package func withValue(of token: FieldToken, _ body: (Bytes) -> Void) {
         guard let range = range(of: token) else { return }
         storage.withUnsafeBufferPointer { body(Bytes(rebasing: $0[range])) }
     }
 
-    func repeats(_ token: FieldToken) -> Bool { summary.repeatedTokens & token.bit != 0 }
+    package func repeats(_ token: FieldToken) -> Bool { summary.repeatedTokens & token.bit != 0 }
 
     package func values(of token: FieldToken) -> [String] {
         contains(token) ? entries.lazy.filter { $0.token == token }.map { string($0.value) } : []

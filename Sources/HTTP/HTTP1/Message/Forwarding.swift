@@ -5,41 +5,50 @@
 /// An application believes what comes from its own node. The client's node filters at every
 /// listener. The instance's node filters again, because the other may be an older pingd.
 /// `UpgradeOffer` guards the third way in, beside the head and the trailers.
-extension ClientRequest {
-    /// Leaves out what concerns the last connection (RFC 9110 §7.6.1), and reduces `TE` to
-    /// `trailers`.
-    package func dropHopByHop() {
-        let takesTrailers: Bool = contains(.te) && (received.takesTrailers || added.takesTrailers)
-        if (received.roles | added.roles).meets(.namesFields), contains(.connection) {
-            fields.removeNamedByConnection()
-        }
-        drop(.hopByHop)
-        if takesTrailers { add(.te, "trailers") }
+extension RequestHead {
+    /// The head as an intermediary passes it on, before the listener's filters.
+    ///
+    /// - `spare`: lends its buffer, so that none is allocated.
+    package func passedOn(in spare: consuming HeaderFields = HeaderFields()) -> RequestHead {
+        var head = RequestHead(like: self, fields.passedOn(in: spare))
+        if fields.contains(.te), fields.takesTrailers { head.add(.te, "trailers") }
+        return head
     }
 
-    /// Whether the filters would leave nothing out, for a sender that may be a proxy.
-    package var isFiltered: Bool { !mayHave(.hopByHop | .forged | .ofPaths | .alias) }
+    /// Leaves out what concerns the last connection, and reduces `TE` to `trailers`.
+    package mutating func dropHopByHop() {
+        let takesTrailers: Bool = fields.contains(.te) && fields.takesTrailers
+        changeFields { $0.dropHopByHop() }
+        if takesTrailers { add(.te, "trailers") }
+    }
 
     /// Leaves out what the sender may not say.
     ///
     /// - `isFromProxy`: whether it may say who its own client is.
     /// - `mayChangePath`: whether it may have the application serve another path than the target's.
-    package func dropForgeries(isFromProxy: Bool, mayChangePath: Bool) {
+    package mutating func dropForgeries(isFromProxy: Bool, mayChangePath: Bool) {
         drop(.forged | (isFromProxy ? .none : .ofProxies) | (mayChangePath ? .none : .ofPaths))
         // An alias would add to, or replace, a value that a proxy has set.
-        if (received.roles | added.roles).meets(.alias) { fields.removeAliasesOfPresentNames() }
-    }
-}
-
-extension ResponseHead {
-    /// Leaves out what concerns the last connection (RFC 9110 §7.6.1).
-    package func dropHopByHop() {
-        if received.roles.meets(.namesFields) { fields.removeNamedByConnection() }
-        drop(.hopByHop)
+        if fields.roles.meets(.alias) { changeFields { $0.removeAliasesOfPresentNames() } }
     }
 }
 
 extension HeaderFields {
+    /// A copy for the next connection in the buffer of `spare`, with room for what a proxy adds.
+    package func passedOn(in spare: consuming HeaderFields) -> HeaderFields {
+        spare.removeAll()
+        spare.reserve(summary.byteCount + 256, fields: count + 8)
+        spare.append(contentsOf: self, except: roles.meets(.namesFields) ? .none : .hopByHop)
+        spare.dropHopByHop()
+        return spare
+    }
+
+    /// Leaves out what concerns the last connection (RFC 9110 §7.6.1).
+    package mutating func dropHopByHop() {
+        if roles.meets(.namesFields) { removeNamedByConnection() }
+        drop(.hopByHop)
+    }
+
     /// Those of these trailers that may follow `head`; a trusted proxy gets no exception.
     ///
     /// Servers like uvicorn add trailers to the head, and proxies pass on their clients' trailers.
@@ -59,7 +68,7 @@ extension HeaderFields {
         removeEntries { $1.roles.meets(.alias) && present.contains($0.folded($1)) }
     }
 
-    fileprivate mutating func removeNamedByConnection() {
+    private mutating func removeNamedByConnection() {
         let options: Set<[UInt8]> = connectionOptions
         removeEntries { options.contains($0.storage[$1.name].map(ASCII.lowercased)) }
     }
@@ -76,6 +85,7 @@ extension HeaderFields {
     }
 
     /// Whether `TE` accepts trailers (RFC 9110 §10.1.4).
+    @inline(never)
     fileprivate var takesTrailers: Bool {
         hasElement(in: .te) { bytes, coding in
             var end: Int = coding.lowerBound

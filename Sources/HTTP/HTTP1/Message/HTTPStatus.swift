@@ -47,6 +47,9 @@ package struct HTTPStatus: Hashable, Sendable {
     /// Whether a response with this code may have content (RFC 9110 §6.4.1).
     package var allowsContent: Bool { code >= 200 && code != 204 && code != 304 }
 
+    /// Whether another response to the same request follows (RFC 9110 §15.2).
+    package var isInterim: Bool { code < 200 && self != .switchingProtocols }
+
     /// The registered phrase.
     package var reason: String {
         switch code {
@@ -102,12 +105,40 @@ package struct HTTPStatus: Hashable, Sendable {
 /// The method of a request (RFC 9110 §9), which is case-sensitive.
 package enum HTTPMethod: Hashable, Sendable {
     case get, head, post, put, patch, delete, options
-    case other(String)
+    /// Indirect, so that a method takes one word.
+    indirect case other(String)
 
     private static let named: [HTTPMethod] = [.get, .head, .post, .put, .patch, .delete, .options]
 
     package init(_ name: String) {
         self = Self.named.first { $0.name == name } ?? .other(name)
+    }
+
+    init(number: UInt8) {
+        self =
+            switch number {
+            case 0: .get
+            case 1: .head
+            case 2: .post
+            case 3: .put
+            case 4: .patch
+            case 5: .delete
+            default: .options
+            }
+    }
+
+    /// Stands for the method in a head's buffer; `nil` for `other`.
+    var number: UInt8? {
+        switch self {
+        case .get: 0
+        case .head: 1
+        case .post: 2
+        case .put: 3
+        case .patch: 4
+        case .delete: 5
+        case .options: 6
+        case .other: nil
+        }
     }
 
     package var name: String {
@@ -129,6 +160,6 @@ extension HTTPMethod: CustomStringConvertible {
 }
 
 /// The supported versions (RFC 9112 §2.3).
-package enum HTTPVersion: Hashable, Sendable {
+package enum HTTPVersion: BitwiseCopyable, Hashable, Sendable {
     case http10, http11
 }

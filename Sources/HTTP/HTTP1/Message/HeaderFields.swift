@@ -48,12 +48,19 @@ extension HeaderFields {
         name.withUTF8 { name in value.withUTF8 { append(nameBytes: name, valueBytes: $0) } }
     }
 
-    /// Copies the fields of `other`.
-    mutating func append(contentsOf other: HeaderFields) {
+    /// Copies the text of `other`, and its fields that have none of the roles.
+    package mutating func append(
+        contentsOf other: HeaderFields,
+        except unwanted: FieldRoles = .none
+    ) {
         let count: Int = other.summary.byteCount
         edit(bytes: count, fields: other.count) { editor in
-            let start: Int = editor.write { $0.put(other.storage.span, 0..<count) }.lowerBound
-            for entry in other.entries { editor.add(entry.moved(by: start)) }
+            other.withParts { text, entries in
+                let start: Int = editor.write { $0.put(text.span, 0..<count) }.lowerBound
+                for entry in entries where !entry.roles.meets(unwanted) {
+                    editor.add(entry.moved(by: start))
+                }
+            }
         }
     }
 
@@ -114,10 +121,24 @@ extension HeaderFields {
 
     /// The fields that have none of the roles.
     package func without(_ unwanted: FieldRoles) -> HeaderFields {
-        guard roles.meets(unwanted) else { return self }
         var kept: HeaderFields = self
-        kept.removeEntries { $1.roles.meets(unwanted) }
+        kept.drop(unwanted)
         return kept
+    }
+
+    /// Removes the fields that have one of the roles, and copies nothing if there are none.
+    package mutating func drop(_ unwanted: FieldRoles) {
+        if roles.meets(unwanted) { edit(bytes: 0, fields: 0) { $0.removeEntries(with: unwanted) } }
+    }
+
+    /// Appends text that belongs to no field, and returns its range.
+    mutating func store(_ text: Bytes) -> Range<Int> {
+        edit(bytes: text.count, fields: 0) { $0.write { $0.put(bytes: text) } }
+    }
+
+    mutating func store(_ text: String) -> Range<Int> {
+        var text: String = text
+        return text.withUTF8 { store($0) }
     }
 
     /// Removes the entries that meet the condition, and copies nothing if there are none.
@@ -145,12 +166,7 @@ extension HeaderFields {
             let old = latin1(entry.value)
             let new = change(name, old)
             guard new != old else { continue }
-            let bytes: [UInt8] = new.unicodeScalars.flatMap { scalar in
-                UInt8(exactly: scalar.value).map { [$0] } ?? Array(scalar.utf8)
-            }
-            let value: Range<Int> = edit(bytes: bytes.count, fields: 0) { editor in
-                editor.write { $0.put(bytes.span, bytes.indices) }
-            }
+            let value: Range<Int> = Self.bytes(ofLatin1: new).withUnsafeBufferPointer { store($0) }
             if changed.isEmpty { changed = Array(entries) }
             changed[index] = Entry(name: entry.name, value: value, in: storage.span)
         }
@@ -160,6 +176,17 @@ extension HeaderFields {
     private func latin1(_ range: Range<Int>) -> String {
         guard storage[range].contains(where: { $0 >= 0x80 }) else { return string(range) }
         return String(String.UnicodeScalarView(storage[range].lazy.map { Unicode.Scalar($0) }))
+    }
+
+    /// Takes UTF-8 for the letters that Latin-1 lacks.
+    private static func bytes(ofLatin1 text: String) -> [UInt8] {
+        text.unicodeScalars.reduce(into: []) { bytes, scalar in
+            if let byte = UInt8(exactly: scalar.value) {
+                bytes.append(byte)
+            } else {
+                bytes += scalar.utf8
+            }
+        }
     }
 
     func string(_ range: Range<Int>) -> String {

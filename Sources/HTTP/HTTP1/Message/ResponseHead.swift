@@ -1,62 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// The status and the fields of one response: of this node, an application, or a member's frame.
-///
-/// The fields stay as the parser has left them; a filter only adds roles to `dropped`. The same
-/// object passes from the transport to the client. A `ResponseReader` uses it again for the next
-/// response, unless something still refers to it.
-package final class ResponseHead {
-    /// All but the fields, so that one assignment forgets a response.
-    struct State {
-        fileprivate let status: HTTPStatus
-        fileprivate var dropped: FieldRoles = .none
-        fileprivate var length: Int?
-        /// What the server adds; see `ServerResponse`.
-        var requestID: String?
-        var date: HTTPDate?
-        /// Whether the fields' own `Date`, if any, is sent.
-        var keepsDate: Bool = true
-    }
-
-    var state: State
-    fileprivate(set) var received: HeaderFields
+package struct ResponseHead: Equatable, Sendable {
+    package var fields: HeaderFields
+    /// Bytes of the content, if known; for HEAD, those that GET would get.
+    package var length: Int?
+    package let status: HTTPStatus
 
     package init(_ status: HTTPStatus, fields: consuming HeaderFields, length: Int? = nil) {
-        state = State(status: status, length: length)
-        received = fields
-    }
-
-    /// Forgets the last response, and keeps its memory for the parser.
-    fileprivate func begin(_ status: HTTPStatus) {
-        state = State(status: status)
-        received.removeAll()
-    }
-
-    package var status: HTTPStatus { state.status }
-    var dropped: FieldRoles { state.dropped }
-    /// Bytes of the content, if known; for HEAD, those that GET would get.
-    package var length: Int? {
-        get { state.length }
-        set { state.length = newValue }
-    }
-
-    /// A copy of the fields that are sent, for the rare change of one.
-    package var fields: HeaderFields {
-        get { received.without(dropped) }
-        set { (received, state.dropped) = (newValue, .none) }
-    }
-
-    package func drop(_ roles: FieldRoles) { state.dropped |= roles }
-
-    /// The value of the first such field.
-    package subscript(_ token: FieldToken) -> String? {
-        received.contains(token, except: dropped) ? received[token] : nil
-    }
-}
-
-extension ResponseHead: Equatable {
-    package static func == (a: ResponseHead, b: ResponseHead) -> Bool {
-        (a.status, a.fields, a.length) == (b.status, b.fields, b.length)
+        self.fields = fields
+        self.length = length
+        self.status = status
     }
 }
 
@@ -117,30 +71,33 @@ struct ResponseParser: Equatable, Sendable {
     private var scanner = LineScanner()
     private var line: StatusLine?
     private var section = FieldSection()
+    /// Its buffer serves the next head too, unless the last one is still in use.
+    private var fields = HeaderFields()
 
-    /// Continues to parse into `head`, and after a head begins anew; `bytes` must begin with it.
+    /// Continues to parse, and after a head begins anew; `bytes` must begin with the head.
     ///
     /// - Returns: `nil` until the head is complete.
-    mutating func advance(
-        _ bytes: borrowing Span<UInt8>,
-        into head: ResponseHead,
-        isToHead: Bool,
-        _ limits: HeadLimits
-    ) throws(ResponseFault) -> (framing: ResponseFraming, byteCount: Int)? {
-        if case .none = line, let first = try readFirstLine(bytes, limits) {
-            line = first
-            head.begin(first.status)
+    mutating func advance(_ bytes: borrowing Span<UInt8>, isToHead: Bool, _ limits: HeadLimits)
+        throws(ResponseFault) -> (head: ResponseHead, framing: ResponseFraming, byteCount: Int)?
+    {
+        if case .none = line {
+            line = try readFirstLine(bytes, limits)
+            fields.removeAll()
+            fields.reserve(480, fields: 16)
         }
         guard let line else { return nil }
         do throws(HTTPFault) {
-            guard try section.read(bytes, with: &scanner, into: &head.received, limits) else {
-                return nil
-            }
-            defer { self = ResponseParser() }
+            guard try section.read(bytes, with: &scanner, into: &fields, limits) else { return nil }
+            defer { (scanner, self.line, section) = (LineScanner(), nil, FieldSection()) }
             let facts: FramingFacts = section.facts.framing
             let hasLength: Bool = line.status.allowsContent || isToHead
-            head.length = line.status == .switchingProtocols ? nil : hasLength ? facts.length : 0
-            return (try ResponseFraming(line, facts, isToHead: isToHead), scanner.lineStart)
+            let length: Int? =
+                line.status == .switchingProtocols ? nil : hasLength ? facts.length : 0
+            let framing = try ResponseFraming(line, facts, isToHead: isToHead)
+            let head = ResponseHead(line.status, fields: fields, length: length)
+            // A stream would hold the buffer for long.
+            if length == nil || !fields.isWorthKeeping { fields = HeaderFields() }
+            return (head, framing, scanner.lineStart)
         } catch {
             throw ResponseFault(error)
         }

@@ -4,10 +4,8 @@ import TextForms
 
 /// The room that fields take when they are written.
 extension HeaderFields {
-    /// Bytes of the names and values of the fields that have none of the roles.
-    func contentBytes(except unwanted: FieldRoles) -> Int {
-        entries.reduce(0) { $1.roles.meets(unwanted) ? $0 : $0 &+ $1.nameLength &+ $1.value.count }
-    }
+    /// Bytes of the names and values.
+    var contentBytes: Int { entries.reduce(0) { $0 &+ $1.nameLength &+ $1.value.count } }
 
     /// At least the bytes of the fields as lines.
     var lineBytes: Int { summary.byteCount &+ 4 &* count }
@@ -143,17 +141,12 @@ extension HeaderFields {
 extension ServerResponse {
     /// The same with `Date`; the connection adds the length and the request's ID.
     package func withFields(_ body: (UnsafeBufferPointer<HeaderFields.Field>) -> Void) {
-        let fields: HeaderFields = head.received
-        let own: Range<Int>? = head.state.keepsDate ? fields.range(of: .date) : nil
-        guard let text = own == nil ? head.state.date?.field : fields.storage else { return }
-        text.withUnsafeBufferPointer { bytes in
-            let value: Range<Int> = own ?? HTTPDate.name.count..<bytes.count
+        withDate { value in
             let name: StaticString = "date"
             let date: HeaderFields.Field = (
-                .init(start: name.utf8Start, count: name.utf8CodeUnitCount),
-                .init(rebasing: bytes[value])
+                .init(start: name.utf8Start, count: name.utf8CodeUnitCount), value
             )
-            fields.withFields(after: date, except: head.dropped | .framing | .stamp, body)
+            head.fields.withFields(after: date, except: .framing | .stamp, body)
         }
     }
 }

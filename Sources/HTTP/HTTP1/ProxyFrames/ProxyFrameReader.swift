@@ -144,17 +144,17 @@ package struct ProxyFrameReader: Sendable {
     }
 
     private mutating func request(_ cursor: inout ProxyFrameCursor) throws(ProxyFault)
-        -> ClientRequest
+        -> RequestHead
     {
         let flags = try cursor.number(1)
         guard flags <= 3 else { throw .malformed }
         let method = try cursor.text(countBytes: 1)
         let target = try cursor.text(countBytes: 2)
         let length = try cursor.length()
-        let head = ClientRequest(
+        let head = RequestHead(
             HTTPMethod(method),
             target,
-            fields: try cursor.fields(limits),
+            fields: try cursor.fields(limits, room: target.utf8.count),
             length: length,
             expectsContinue: flags & 1 == 1,
             isUpgrade: flags & 2 == 2
@@ -162,7 +162,7 @@ package struct ProxyFrameReader: Sendable {
         guard head.isValid,
             target.utf8.first == UInt8(ascii: "/")
         else { throw .invalid }
-        bodyLeft = length.bytes
+        bodyLeft = length.count
         state = .body
         return head
     }
@@ -177,19 +177,19 @@ package struct ProxyFrameReader: Sendable {
         }
         let status = HTTPStatus(UInt16(code))
         let length = try cursor.length()
-        guard length != ClientRequest.Length.none else { throw .malformed }
+        guard length != BodyLength.none else { throw .malformed }
         let fields = try cursor.fields(limits)
         let hasContent =
             isUpgrade || (status.allowsContent && kind != .response(isToHead: true))
-        bodyLeft = hasContent ? length.bytes : 0
+        bodyLeft = hasContent ? length.count : 0
         state = .body
-        return ResponseHead(status, fields: fields, length: length.bytes)
+        return ResponseHead(status, fields: fields, length: length.count)
     }
 }
 
 /// The events of a proxied message, in this order; the last one is `end` or `refusal`.
 package enum ProxyEvent: Equatable {
-    case request(ClientRequest)
+    case request(RequestHead)
     /// The remote node asks for the body of the request.
     case proceed
     case response(ResponseHead)
@@ -240,22 +240,23 @@ struct ProxyFrameCursor {
     }
 
     /// Reads the length of the body, as `ProxyFrameWriter` writes it.
-    mutating func length() throws(ProxyFault) -> ClientRequest.Length {
+    mutating func length() throws(ProxyFault) -> BodyLength {
         switch (try number(1), Int(exactly: try number(8))) {
         case (0, 0?): return .none
-        case (1, let count?): return .known(count)
+        case (1, let count?): return .bytes(count)
         case (2, 0?): return .chunked
         default: throw .malformed
         }
     }
 
-    mutating func fields(_ limits: ProxyLimits) throws(ProxyFault) -> HeaderFields {
+    /// Leaves `room` for this many more bytes of text.
+    mutating func fields(_ limits: ProxyLimits, room: Int = 0) throws(ProxyFault) -> HeaderFields {
         let count = Int(try number(2))
         guard count <= limits.fields else { throw .tooLarge }
         guard count > 0 else { return HeaderFields() }
         var fields = HeaderFields()
         // A line takes as many bytes as a field of the frame.
-        fields.reserve(end - index, fields: count)
+        fields.reserve(end - index + room, fields: count)
         for _ in 0..<count {
             let nameCount = Int(try number(2))
             let valueCount = Int(try number(2))

@@ -13,27 +13,21 @@ package enum ProxyFrameWriter {
     ///
     /// - Returns: `nil` if the head exceeds the limits.
     package static func request(
-        _ head: ClientRequest,
+        _ head: RequestHead,
         isWhole: Bool = false,
         limits: ProxyLimits = ProxyLimits()
     ) -> [UInt8]? {
         let method = head.method.name.utf8
         let target = head.target.utf8
         guard method.count <= 255, target.count <= 0xFFFF else { return nil }
-        var frames = begin(
-            .request,
-            reserving: 64 + target.count + head.added.lineBytes,
-            head.received
-        )
+        var frames = begin(.request, reserving: 64, head.fields)
         frames.append((head.expectsContinue ? 1 : 0) | (head.isUpgrade ? 2 : 0))
         frames.append(UInt8(method.count))
         frames += method
         append(UInt64(target.count), bytes: 2, to: &frames)
         frames += target
         append(head.length, to: &frames)
-        guard append(head.received, except: head.dropped, head.added, to: &frames, limits) else {
-            return nil
-        }
+        guard append(head.fields, to: &frames, limits) else { return nil }
         finish(&frames)
         if isWhole { frames += end() }
         return frames
@@ -44,10 +38,10 @@ package enum ProxyFrameWriter {
         _ head: ResponseHead,
         limits: ProxyLimits = ProxyLimits()
     ) -> [UInt8]? {
-        var frame = begin(.response, reserving: 64, head.received)
+        var frame = begin(.response, reserving: 64, head.fields)
         append(UInt64(head.status.code), bytes: 2, to: &frame)
-        append(head.length.map { ClientRequest.Length.known($0) } ?? .chunked, to: &frame)
-        guard append(head.received, except: head.dropped, to: &frame, limits) else { return nil }
+        append(head.length.map { BodyLength.bytes($0) } ?? .chunked, to: &frame)
+        guard append(head.fields, to: &frame, limits) else { return nil }
         finish(&frame)
         return frame
     }
@@ -117,44 +111,35 @@ package enum ProxyFrameWriter {
     }
 
     /// Appends 0 for no body, 1 for one of known length, or 2, and then the length.
-    private static func append(_ length: ClientRequest.Length, to body: inout [UInt8]) {
+    private static func append(_ length: BodyLength, to body: inout [UInt8]) {
         switch length {
         case .none: body.append(0)
-        case .known: body.append(1)
+        case .bytes: body.append(1)
         case .chunked: body.append(2)
         }
-        append(UInt64(max(0, length.bytes ?? 0)), bytes: 8, to: &body)
+        append(UInt64(max(0, length.count ?? 0)), bytes: 8, to: &body)
     }
 
     /// - Returns: whether the fields are within the limits.
     private static func append(
         _ fields: HeaderFields,
-        except dropped: FieldRoles = .none,
-        _ added: HeaderFields = HeaderFields(),
         to frame: inout [UInt8],
         _ limits: ProxyLimits
     ) -> Bool {
-        let count: Int = fields.entries.count { !$0.roles.meets(dropped) } + added.count
+        let count: Int = fields.count
         guard count <= min(limits.fields, 0xFFFF) else { return false }
         append(UInt64(count), bytes: 2, to: &frame)
-        let size: Int =
-            fields.contentBytes(except: dropped) + added.contentBytes(except: .none) + 4 * count
+        let size: Int = fields.contentBytes + 4 * count
         guard frame.count - overhead + size <= limits.headBytes else { return false }
         var fits: Bool = true
-        ShortText.append(to: &frame, capacity: size) { text in
-            fits = put(fields, except: dropped, &text) && put(added, except: .none, &text)
-        }
+        ShortText.append(to: &frame, capacity: size) { fits = put(fields, &$0) }
         return fits
     }
 
     /// - Returns: false if a name or a value is too long for its two bytes of length.
-    private static func put(
-        _ fields: HeaderFields,
-        except dropped: FieldRoles,
-        _ text: inout ShortText
-    ) -> Bool {
+    private static func put(_ fields: HeaderFields, _ text: inout ShortText) -> Bool {
         let storage: Span<UInt8> = fields.storage.span
-        for entry in fields.entries where !entry.roles.meets(dropped) {
+        for entry in fields.entries {
             for length in [entry.name.count, entry.value.count] {
                 guard length <= 0xFFFF else { return false }
                 text.put(byte: UInt8(length >> 8))

@@ -9,30 +9,39 @@ package struct ServerResponse {
     /// connection.
     package let head: ResponseHead
     package var body: [UInt8] = []
+    /// Sent as `X-Request-Id`.
+    package let requestID: String?
+    private let date: HTTPDate
 
     /// A response of this node.
     package init(
         _ status: HTTPStatus,
-        fields: HeaderFields = HeaderFields(),
+        fields: consuming HeaderFields = HeaderFields(),
         body: [UInt8] = [],
         requestID: String? = nil,
         date: HTTPDate
     ) {
+        fields.remove(.date)
         self.init(ResponseHead(status, fields: fields), requestID: requestID, date: date)
-        head.state.keepsDate = false
         self.body = body
     }
 
     /// An application's response, whose content is handed in apart; it gets `date` if it has none.
-    package init(_ head: ResponseHead, requestID: String?, date: HTTPDate) {
+    package init(_ head: consuming ResponseHead, requestID: String?, date: HTTPDate) {
         self.head = head
-        (head.state.requestID, head.state.date) = (requestID, date)
+        self.requestID = requestID
+        self.date = date
     }
 
     package var status: HTTPStatus { head.status }
-    /// Sent as `X-Request-Id`.
-    package var requestID: String? { head.state.requestID }
-    var asksToClose: Bool { !head.dropped.meets(.hopByHop) && head.received.asksToClose }
+    var asksToClose: Bool { head.fields.asksToClose }
+
+    /// Lends the value of `Date`.
+    @inline(__always)
+    func withDate(_ body: (HeaderFields.Bytes) -> Void) {
+        guard !head.fields.contains(.date) else { return head.fields.withValue(of: .date, body) }
+        date.field.withUnsafeBufferPointer { body(.init(rebasing: $0[HTTPDate.name.count...])) }
+    }
 }
 
 /// A response that is sent many times: everything but its date and request ID is serialized once.
@@ -92,25 +101,21 @@ struct ResponseSerializer {
     static let largeBodyBytes = 8 * 1024
 
     /// Appends the head of a response whose content has `length` bytes, unless there is `framing`.
-    func append(head: ResponseHead, length: Int, to output: inout [UInt8]) {
-        let fields: HeaderFields = head.received
-        let id: String? = head.state.requestID
-        let capacity: Int = 208 + fields.lineBytes + (id?.utf8.count ?? 0) + keepAlive.count
+    func append(headOf response: borrowing ServerResponse, length: Int, to output: inout [UInt8]) {
+        let id: String? = response.requestID
+        let capacity: Int =
+            208 + response.head.fields.lineBytes + (id?.utf8.count ?? 0) + keepAlive.count
         ShortText.append(to: &output, capacity: capacity) { text in
-            text.put(statusLine: head.status)
-            text.put(fields, except: head.dropped | .framing | .stamp)
-            if head.state.keepsDate, let own = fields.range(of: .date) {
-                text.put("\r\nDate: ")
-                text.put(value: fields.storage.span.extracting(own))
-            } else {
-                head.state.date?.field.withUnsafeBufferPointer { text.put(bytes: $0) }
-            }
+            text.put(statusLine: response.status)
+            text.put(response.head.fields, except: .framing | .stamp)
+            text.put("\r\nDate: ")
+            response.withDate { text.put(value: $0.span) }
             if let id {
                 text.put("\r\nX-Request-Id: ")
                 text.put(value: id)
             }
             if !closes { keepAlive.withUnsafeBufferPointer { text.put(bytes: $0) } }
-            putEnd(head.status, length: length, &text)
+            putEnd(response.status, length: length, &text)
         }
     }
 

@@ -126,7 +126,7 @@ extension ServerConnection {
             keepAlive: sharedLimits.keepAlive,
             framing: outgoing.framing
         )
-        serializer.append(head: response.head, length: 0, to: &output)
+        serializer.append(headOf: response, length: 0, to: &output)
         guard response.status.allowsContent, !exchange.isHead else {
             return endResponse(keepsAlive: keeps, at: now)
         }

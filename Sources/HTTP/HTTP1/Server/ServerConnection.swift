@@ -186,7 +186,7 @@ package struct ServerConnection: ~Copyable, Sendable {
         guard isAwaitingResponse else { return .wait }
         let keeps = mayKeepAlive(asksToClose: response.asksToClose)
         let serializer = makeSerializer(keeps, at: now)
-        serializer.append(head: response.head, length: response.body.count, to: &output)
+        serializer.append(headOf: response, length: response.body.count, to: &output)
         if let body = serializer.append(response.body, of: response.status, to: &output) {
             tail = body
         }
@@ -202,7 +202,7 @@ package struct ServerConnection: ~Copyable, Sendable {
         guard isAwaitingResponse else { return .wait }
         let keeps = mayKeepAlive(asksToClose: response.asksToClose)
         makeSerializer(keeps, at: now).append(
-            head: response.head,
+            headOf: response,
             length: content.count,
             to: &output
         )

@@ -149,7 +149,9 @@ extension ServerLoop {
     }
 
     /// The same for the head of an application's response.
-    func response(_ head: ResponseHead, _ metadata: borrowing RequestMetadata) -> ServerResponse {
+    func response(_ head: consuming ResponseHead, _ metadata: borrowing RequestMetadata)
+        -> ServerResponse
+    {
         metadata.fieldChange?(&head.fields)
         return ServerResponse(head, requestID: metadata.id, date: date)
     }

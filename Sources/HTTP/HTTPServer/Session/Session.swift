@@ -254,8 +254,8 @@ final class Session: ServedConnection, DeadlineHandler {
     private func dispatch(_ head: RequestHead, _ known: RoutedRequest?) -> RoutedRequest {
         let decided = self.dispatch
         if decided != nil { self.dispatch = nil }
-        if let known, known.head === head { return known }
-        if let decided, decided.head === head { return decided }
+        if let known, known.head.isIdentical(to: head) { return known }
+        if let decided, decided.head.isIdentical(to: head) { return decided }
         return server.dispatch(head, from: socket)
     }
 

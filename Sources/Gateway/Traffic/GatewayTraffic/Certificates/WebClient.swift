@@ -39,15 +39,12 @@ final class WebClient: Sendable {
         let client = try client(for: address.server)
         let (results, end) = AsyncStream<Result<Reply, OrderFailure>>.makeStream()
         let collector = ReplyCollector(of: address.server.authority) { end.yield($0) }
-        let make: @Sendable () -> ClientRequest = { [agent] in
-            let request = ClientRequest(method, address.target, fields: ["User-Agent": agent])
-            if let body {
-                request.add(.contentType, "application/jose+json")
-                request.length = .known(body.count)
-            }
-            return request
+        var request = RequestHead(method, address.target, fields: ["User-Agent": agent])
+        if let body {
+            request.add(.contentType, "application/jose+json")
+            request.length = .bytes(body.count)
         }
-        let running = client.request(make, for: collector)
+        let running = client.request(request, for: collector)
         defer { withExtendedLifetime(client) { running.cancel() } }
         if let body {
             running.write(body)

@@ -78,7 +78,8 @@ final class GzipResponse: ClientListener, ClientWrapper {
     var directSocket: Int32? { nil }
 
     func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
-        guard prepare(head, length: content.count), let encoder = encoder.take() else {
+        var head: ResponseHead = head
+        guard prepare(&head, length: content.count), let encoder = encoder.take() else {
             return takeClient()?.respond(head, content: content) ?? ()
         }
         let compressed: [UInt8] = encoder.gzip.compress(Array(content)[...], .finish)
@@ -86,7 +87,8 @@ final class GzipResponse: ClientListener, ClientWrapper {
     }
 
     func begin(_ head: ResponseHead) -> Bool {
-        if prepare(head, length: head.length) { head.length = nil }
+        var head: ResponseHead = head
+        if prepare(&head, length: head.length) { head.length = nil }
         return passOn(head)
     }
 
@@ -110,7 +112,7 @@ final class GzipResponse: ClientListener, ClientWrapper {
         GzipQueue.of(loop).add(self)
     }
 
-    private func prepare(_ head: ResponseHead, length: Int?) -> Bool {
+    private func prepare(_ head: inout ResponseHead, length: Int?) -> Bool {
         let status: HTTPStatus = head.status
         return wish.apply(to: &head.fields, status, length: length) {
             if !isHead { encoder = GzipQueue.of(loop).makeEncoder() }

@@ -48,6 +48,7 @@ struct ApplicationAddress: Equatable, Sendable {
             guard field > 0 else { return own }
             return publicAddress.inner(url.path).map { own + $0 } ?? value
         }
+        if publicAddress.prefix.isEmpty { fields.remove(.forwardedPrefix) }
     }
 
     /// Makes a path of a URL with the application's own address, which clients need not reach.

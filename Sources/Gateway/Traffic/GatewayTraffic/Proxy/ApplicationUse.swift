@@ -68,7 +68,7 @@ struct ApplicationUse: ~Copyable {
     }
 
     /// Sends what the backend admits of the request.
-    mutating func send(_ head: ClientRequest, for exchange: Exchange) throws(ProxyRefusal)
+    mutating func send(_ head: RequestHead, for exchange: Exchange) throws(ProxyRefusal)
         -> any Transport
     {
         backend.counts.served.increment()
@@ -94,22 +94,22 @@ struct ApplicationUse: ~Copyable {
     mutating func withhold(
         _ received: ResponseHead,
         _ body: BodyLength?,
+        in spare: consuming HeaderFields,
         for reader: StreamEnding.Client?,
         at now: Instant
     ) {
         application?.responded(at: now)
         let isUpgrade: Bool = received.status == .switchingProtocols
-        let chosen: String? = isUpgrade ? received[.upgrade] : nil
         endsWithClose = body == nil && !received.fields.upgradesToWebSocket
         if case .bytes(let count) = body, count <= TransportLimits.shortBytes { awaited = count }
         if let reader, body != BodyLength.none || isUpgrade {
             ending = StreamEnding(received.status, received.fields, to: reader)
             if ending != nil { application?.noteStream() }
         }
-        received.dropHopByHop()
-        if let addresses { addresses.translateResponse(&received.fields) }
-        if let chosen { received.fields.append(.upgrade, chosen) }
-        head = received
+        var fields: HeaderFields = received.fields.passedOn(in: spare)
+        if let addresses { addresses.translateResponse(&fields) }
+        if isUpgrade { fields.append(.upgrade, like: .upgrade, of: received.fields) }
+        head = ResponseHead(received.status, fields: fields, length: received.length)
     }
 
     /// Keeps a copy of content; but if it is all of a short response, returns the head instead.

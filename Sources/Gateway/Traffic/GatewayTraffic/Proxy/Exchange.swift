@@ -40,7 +40,7 @@ final class Exchange {
     var hasWholeBody: Bool { state.body.hasEnded }
 
     /// Takes the request of a client of this node.
-    func open(_ head: ClientRequest, _ body: RequestBody, from ingress: consuming Ingress) {
+    func open(_ head: consuming RequestHead, _ body: RequestBody, from ingress: consuming Ingress) {
         state.body = body
         state.head = head
         state.ingress = consume ingress
@@ -48,7 +48,7 @@ final class Exchange {
     }
 
     /// Takes the request of another member, and sends it to an application on this host.
-    func open(_ head: ClientRequest, of egress: ProxyEgress, _ use: consuming ApplicationUse) {
+    func open(_ head: RequestHead, of egress: ProxyEgress, _ use: consuming ApplicationUse) {
         state.body = RequestBody(of: head, wanted: 0, limit: nil)
         state.head = head
         state.client = egress
@@ -70,7 +70,7 @@ final class Exchange {
             }
         }
         guard case .wait = step else { return refuse() }
-        loop.schedule(at: loop.now + Failover.pause) { [self] in
+        loop.schedule(at: loop.now + Ingress.pause) { [self] in
             if state.reply == .awaited { follow(state.ingress?.search()) }
         }
     }
@@ -136,7 +136,7 @@ final class Exchange {
     // MARK: The response
 
     /// Lets the ingress change and note the head; returns `nil` if the client has left.
-    private func client(for head: ResponseHead) -> (any Client)? {
+    private func client(for head: inout ResponseHead) -> (any Client)? {
         guard let client = state.client, client.departure == nil else {
             let departure: ClientEnd? = state.client?.departure
             if departure != nil { state.ingress?.record.leave(departure) }
@@ -144,28 +144,31 @@ final class Exchange {
             return nil
         }
         state.reply = .begun
-        state.ingress?.prepare(head)
+        state.ingress?.prepare(&head)
         return client
     }
 
-    private func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
-        guard let client = client(for: head) else { return }
+    private func respond(_ head: consuming ResponseHead, content: borrowing Span<UInt8>) {
+        guard let client = client(for: &head) else { return }
         state.ingress?.record.bytesOut = content.count
         state.answered = state.client.take()
         client.respond(head, content: content)
+        pool.takeBack(head.fields)
     }
 
     /// Passes on a head whose content follows.
-    func respond(_ head: ResponseHead) {
+    func respond(_ head: consuming ResponseHead) {
         guard let request = state.head else { return }
         let isUpgrade: Bool = head.status == .switchingProtocols
         // A member with 0.4.0 passes every 101 on.
-        guard !isUpgrade || UpgradeOffer(request[.upgrade])?.isAccepted(by: head.fields) == true
+        guard
+            !isUpgrade
+                || UpgradeOffer(request.fields[.upgrade])?.isAccepted(by: head.fields) == true
         else { return fail(.unwantedUpgrade) }
         let (reader, isStream) = (StreamEnding.Client(of: request), head.isStream)
         let download: Download? = state.ingress?.follow(head, to: reader)
         if isUpgrade, head.fields.upgradesToWebSocket { state.closeFrame = WebSocketClose() }
-        guard let client = client(for: head) else { return }
+        guard let client = client(for: &head) else { return }
         let hasContent: Bool =
             head.status.allowsContent && request.method != .head && head.length != 0
         if isUpgrade {
@@ -199,9 +202,8 @@ final class Exchange {
     func complete(with trailers: HeaderFields) {
         state.transport = nil
         endAttempt()
-        let shown: HeaderFields =
-            !trailers.isEmpty && state.ingress?.site != nil
-            ? trailers.without(SiteView.hidden) : trailers
+        let hides: Bool = !trailers.isEmpty && state.ingress?.site != nil
+        let shown: HeaderFields = hides ? trailers.without(SiteView.hidden) : trailers
         // The instance is free, while the client may need the spool for long.
         if state.download?.spools(end: shown) == true {
             return state.ingress?.leaveInstance() ?? ()
@@ -239,9 +241,9 @@ final class Exchange {
         endAttempt()
         let unsent: Int = state.download?.close() ?? 0
         state.ingress?.finish(withoutBytes: unsent)
-        let head: ClientRequest? = state.head.take()
+        if let head = state.head.take() { pool.takeBack(head.fields) }
         state = ExchangeState()
-        pool.takeBack(self, consume head)
+        pool.takeBack(self)
     }
 }
 
@@ -250,7 +252,7 @@ extension Exchange: ClientListener {
     var outlivesClient: Bool { state.ingress?.site != nil }
     /// A body passes within the kernel once it is too large to be kept for another attempt.
     var requestSocket: Int32? {
-        state.ingress?.failover.isRepeatable == true ? nil : state.transport?.requestSocket
+        state.ingress?.isRepeatable == true ? nil : state.transport?.requestSocket
     }
 
     func begin(with client: any Client) {
@@ -264,7 +266,7 @@ extension Exchange: ClientListener {
         guard state.body.take(content.count) else {
             return refuse(.server(ServerProblem(state.body.excess)))
         }
-        state.ingress?.failover.keep(content)
+        state.ingress?.keep(content)
         if !state.body.isRefused { state.transport?.write(content) }
         requestContent()
     }
@@ -321,7 +323,7 @@ extension Exchange: UpstreamListener, DeadlineHandler {
 
     func upstreamSent(_ head: ResponseHead, body: BodyLength?) {
         let reader: StreamEnding.Client? = head.isStream ? state.head.map { .init(of: $0) } : nil
-        state.use?.withhold(head, body, for: reader, at: loop.now)
+        state.use?.withhold(head, body, in: pool.spareFields(), for: reader, at: loop.now)
     }
 
     func upstreamSent(_ content: borrowing Span<UInt8>) {
@@ -367,7 +369,7 @@ extension Exchange: UpstreamListener, DeadlineHandler {
 /// What the searches of `TrafficLoops` find, and do.
 extension Exchange: AttemptWatcher, ApplicationUser {
     var awaitedAttempt: ServiceRoute.Attempt? {
-        state.reply == .awaited ? state.ingress?.failover.attempt : nil
+        state.reply == .awaited ? state.ingress?.attempt : nil
     }
 
     /// Leaves an instance that hangs, if the request may be repeated or has not been sent.

@@ -12,7 +12,7 @@ final class ExchangePool: LoopGuest {
 
     private(set) var all: [Exchange?] = []
     private var free: [Int] = []
-    private var heads: [ClientRequest] = []
+    private var buffers: [HeaderFields] = []
     private let loop: EventLoop
 
     private init(on loop: EventLoop) { self.loop = loop }
@@ -24,8 +24,6 @@ final class ExchangePool: LoopGuest {
         loop.host(pool)
         return pool
     }
-
-    func emptyHead() -> ClientRequest { heads.popLast() ?? ClientRequest() }
 
     /// An exchange for a new request, which `loops` search from now on.
     ///
@@ -40,18 +38,21 @@ final class ExchangePool: LoopGuest {
         return exchange
     }
 
-    /// Keeps the head too, unless something else refers to it.
-    func takeBack(_ exchange: Exchange, _ head: consuming ClientRequest?) {
+    func takeBack(_ exchange: Exchange) {
         guard exchange.number < all.count else { return }
-        if isKnownUniquelyReferenced(&head), heads.count < Self.spareLimit, let head {
-            head.removeAll()
-            heads.append(head)
-        }
         if free.count >= Self.spareLimit { all[exchange.number] = nil }
         free.append(exchange.number)
     }
 
-    func loopEnds() { (all, free, heads) = ([], [], []) }
+    /// Fields whose buffer can take the copy of a head; see `HeaderFields.passedOn`.
+    func spareFields() -> HeaderFields { buffers.popLast() ?? HeaderFields() }
+
+    /// Keeps the buffer of a head that has been sent; one that is still shared is copied when used.
+    func takeBack(_ fields: consuming HeaderFields) {
+        if buffers.count < Self.spareLimit, fields.isWorthKeeping { buffers.append(fields) }
+    }
+
+    func loopEnds() { (all, free) = ([], []) }
 }
 
 /// The loops that carry a node's requests and forwarded connections.

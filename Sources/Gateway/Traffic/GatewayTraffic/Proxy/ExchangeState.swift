@@ -19,7 +19,7 @@ struct ExchangeState: ~Copyable {
     }
 
     /// `nil` between two requests.
-    var head: ClientRequest?
+    var head: RequestHead?
     var body = RequestBody()
     var reply: Reply = .over
     /// `nil` for the request of another member, whose node does that part.
@@ -39,7 +39,7 @@ struct ExchangeState: ~Copyable {
     /// Gives a new attempt all of the body that earlier ones have had.
     mutating func repeatBody() {
         body.isRefused = false
-        guard let kept = ingress?.failover.body else { return }
+        guard let kept = ingress?.body else { return }
         if !kept.content.isEmpty { transport?.write(kept.content) }
         if let trailers = kept.trailers { finishBody(with: trailers) }
     }
@@ -60,7 +60,7 @@ struct ExchangeState: ~Copyable {
         let isWithdrawn: Bool =
             ingress == nil ? isSafe : departure.end == .cancelled && !head.hasBody
         // Only a visitor's request has a host.
-        return reply == .awaited && head.contains(.host) && departure.end.sparesRequest
+        return reply == .awaited && head.fields.contains(.host) && departure.end.sparesRequest
             && !isWithdrawn
     }
 }

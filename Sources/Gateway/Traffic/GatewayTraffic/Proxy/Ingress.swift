@@ -7,59 +7,81 @@ import HTTP1
 import HTTPClient
 import HTTPServer
 import Memberlist
+import Messaging
 import Reactor
 import ServiceRouting
 
 /// The part of an `Exchange` that only the client's own node has: it chooses, limits and counts.
+///
+/// Until a response begins, the body is kept. So the request can move to another instance of its
+/// service, or wait for a member that restarts if there is no other.
 struct Ingress: ~Copyable {
     enum Step {
         /// Make an attempt at the member that the ingress has chosen.
         case send
-        /// Search again after `Failover.pause`, because a member restarts.
+        /// Search again after `pause`, because a member restarts.
         case wait
         /// Answer with the ingress's error.
         case refuse
     }
 
+    /// The time between two tries of a request that waits for a restart.
+    static let pause: Duration = .milliseconds(25)
+
     let proxy: RequestProxy
     private let entrance: Entrance
-    var record: RequestRecord
-    var failover: Failover
     private let request: Request
+    private let destination: RequestProxy.Destination
+    private let key: Affinity?
+    var record: RequestRecord
     private var permit: StreamLimit.Permit?
     private var ticket: OpenRequests.Ticket?
+    private var history: AttemptHistory
     /// Where the present attempt goes; `nil` between two, and after the response's end.
     private var member: String?
+    /// The same for a service; always `nil` for a member's upstream.
+    private(set) var attempt: ServiceRoute.Attempt?
+    /// The body so far; `nil` before its first byte, and unless the request `isRepeatable`.
+    var body: KeptBody?
+    @Rare private var setbacks: Setbacks
+    /// False once the body has become too large to keep, or a response has begun.
+    private(set) var isRepeatable: Bool = true
     private var isLocal: Bool = false
-    /// Why the request has had its last attempt.
-    @Rare private var problem: Problem?
 
     init(
         _ request: consuming Request,
+        as head: borrowing RequestHead,
         _ entrance: Entrance,
         _ record: consuming RequestRecord,
-        _ failover: consuming Failover,
+        to destination: RequestProxy.Destination,
+        key: Affinity?,
         of proxy: RequestProxy
     ) {
-        ticket = proxy.openRequests.add(
-            request.head.method,
-            from: entrance.site == nil ? .programs : .visitors
-        )
+        let method: HTTPMethod = request.method
+        ticket = proxy.openRequests.add(method, from: entrance.site == nil ? .programs : .visitors)
+        let kind: AttemptHistory.Method =
+            switch method {
+            case .put, .delete: .idempotent
+            default: method.isIdempotent ? .safe : .other
+            }
+        history = AttemptHistory(kind, targetHash: head.targetHash)
         self.request = request
         self.entrance = entrance
         self.record = record
-        self.failover = failover
+        self.destination = destination
+        self.key = key
         self.proxy = proxy
     }
 
     /// `nil` unless the client is a visitor.
     var site: SiteView? { entrance.site }
+    private var roster: Roster { proxy.traffic.roster }
 
     // MARK: Attempts
 
     mutating func begin() -> Step {
         proxy.counts.requests.increment()
-        do throws(Problem) { permit = try proxy.permit(for: failover.destination) } catch {
+        do throws(Problem) { permit = try proxy.permit(for: destination) } catch {
             return giveUp(error)
         }
         return search()
@@ -67,27 +89,55 @@ struct Ingress: ~Copyable {
 
     /// Chooses for the first attempt, or for the first after a wait.
     mutating func search() -> Step {
-        do throws(Problem) {
-            guard let next = try failover.begin() else { return .wait }
-            return attempt(at: next)
-        } catch {
-            return giveUp(error)
+        if !isRepeatable, let obstacle = setbacks.obstacle { return giveUp(obstacle) }
+        do throws(Problem) { return try choose() } catch {
+            let isExpected: Bool =
+                if case .service(let route) = destination {
+                    roster.expectsInstance(of: route.name)
+                } else {
+                    roster.isStarting
+                }
+            if isExpected, beginWait(for: error) { return .wait }
+        }
+        // The restart may have ended between the two looks at the roster.
+        do throws(Problem) { return try choose() } catch { return giveUp(error) }
+    }
+
+    private mutating func choose() throws(Problem) -> Step {
+        switch destination {
+        case .member(let name):
+            guard try roster.member(named: name).isAddressable else { throw .proxyNotAlive(name) }
+            return send(to: name)
+        case .service(let route):
+            let resolved: ServiceRoute.Resolved =
+                try route.resolve(in: roster, needsAllMembers: key?.needsAllMembers == true)
+            attempt = proxy.traffic.begin(on: route, among: resolved.candidates, key: key)
+            guard let member = attempt?.member else { throw .noHealthyInstance(resolved.service) }
+            return send(to: member)
         }
     }
 
-    private mutating func attempt(at next: String) -> Step {
-        let instance: RouteInstance? = failover.attempt?.target
+    private mutating func send(to next: String) -> Step {
+        let instance: RouteInstance? = attempt?.target
         member = next
-        isLocal =
-            (instance?.isLocal ?? proxy.access.roster.isLocal(next)) && proxy.services.proxy != nil
+        isLocal = (instance?.isLocal ?? roster.isLocal(next)) && proxy.services.proxy != nil
         record.attempts += 1
         record.instance =
             instance?.series ?? TrafficSeries(TrafficKey(.upstream, InstanceKey(next)))
         return .send
     }
 
+    /// Returns false if the request has waited for long enough.
+    private mutating func beginWait(for problem: Problem) -> Bool {
+        let now: Instant = MonotonicClock.now
+        let start: Instant = setbacks.waitingSince ?? now
+        setbacks.waitingSince = start
+        setbacks.obstacle = problem
+        return now - start < Roster.restartLimit
+    }
+
     private mutating func giveUp(_ last: Problem) -> Step {
-        problem = failover.doubt ?? last
+        setbacks.last = setbacks.doubt ?? last
         return .refuse
     }
 
@@ -95,7 +145,7 @@ struct Ingress: ~Copyable {
     mutating func admitHere() throws(TransportFailure) -> ApplicationUse? {
         guard isLocal, let member else { return nil }
         do throws(ProxyRefusal) {
-            guard let instance = failover.attempt?.target else {
+            guard let instance = attempt?.target else {
                 return try proxy.services.use(.upstream, for: member)
             }
             return try proxy.services.use(instance)
@@ -105,13 +155,13 @@ struct Ingress: ~Copyable {
     }
 
     /// Makes the attempt at another member.
-    func call(_ head: ClientRequest, for exchange: Exchange) throws(TransportFailure)
+    func call(_ head: RequestHead, for exchange: Exchange) throws(TransportFailure)
         -> any Transport
     {
         try LaneTransport(
             head,
             to: member ?? "",
-            failover.attempt,
+            attempt,
             by: proxy.access.node,
             for: exchange
         )
@@ -120,17 +170,22 @@ struct Ingress: ~Copyable {
     /// Ends a failed attempt, or the wait for one.
     mutating func conclude(_ failure: TransportFailure) -> Step {
         guard let member = member.take() else {
-            return giveUp(failover.obstacle ?? .server(.shuttingDown))
+            return giveUp(setbacks.obstacle ?? .server(.shuttingDown))
         }
         let problem: Problem = failure.problem(
             at: member,
             isIdempotent: request.method.isIdempotent
         )
         if move(after: failure.kind, problem) { return .send }
-        if failover.awaitsRestart(of: member, after: failure, problem) { return .wait }
+        // The member's stop has limits of its own, so the time counts from its end.
+        if case .rejected(.busy) = failure, roster.isEnding(member) { setbacks.waitingSince = nil }
+        if failure.isAbsence, isRepeatable, roster.isRestarting(member), beginWait(for: problem) {
+            endAttempt()
+            return .wait
+        }
         record.noteLastAttempt(problem, failure.kind)
-        failover.end(after: record.isClientsFault ? .final : failure.kind)
-        if failure.isClientsFault, failover.doubt == nil { record.isClientsFault = true }
+        endAttempt(after: record.isClientsFault ? .final : failure.kind)
+        if failure.isClientsFault, setbacks.doubt == nil { record.isClientsFault = true }
         return giveUp(problem)
     }
 
@@ -144,17 +199,39 @@ struct Ingress: ~Copyable {
     }
 
     private mutating func move(after failure: AttemptFailure, _ problem: Problem) -> Bool {
-        guard let next = failover.move(after: failure, problem) else { return false }
+        guard let former = attempt, isRepeatable,
+            let next = proxy.traffic.retry(former, key: key, after: failure, &history)
+        else { return false }
+        endAttempt(after: failure)
+        if failure.leavesDoubt { setbacks.doubt = problem }
         record.noteRetry(after: problem, proxy.monitor)
-        _ = attempt(at: next)
+        attempt = next
+        _ = send(to: next.member)
         return true
+    }
+
+    /// Ends the present attempt, if that has not happened yet.
+    private mutating func endAttempt(after failure: AttemptFailure? = nil) {
+        guard let attempt = attempt.take() else { return }
+        attempt.route.end(attempt, hasFailed: failure != nil && failure != .final)
+    }
+
+    // MARK: The request's body
+
+    mutating func keep(_ content: [UInt8]) {
+        if keptBody()?.add(content) == false { (isRepeatable, body) = (false, nil) }
     }
 
     /// Keeps those of the client's trailers that may follow its head, and returns them.
     mutating func keep(trailers sent: HeaderFields) -> HeaderFields {
         let trailers: HeaderFields = sent.trailers(after: request.fields)
-        failover.keep(trailers: trailers)
+        keptBody()?.trailers = trailers
         return trailers
+    }
+
+    private mutating func keptBody() -> KeptBody? {
+        if isRepeatable, body == nil { body = KeptBody(held: 0) }
+        return body
     }
 
     // MARK: The response
@@ -165,15 +242,25 @@ struct Ingress: ~Copyable {
         return site?.policy.buffers == true && !head.isStream ? Download(watching: head) : nil
     }
 
-    /// Changes the head for the client, and notes it.
-    mutating func prepare(_ head: ResponseHead) {
-        record.status = Int(head.status.code)
-        record.respond(attemptedAt: failover.attempt?.start, isStream: head.isStream, proxy.monitor)
+    /// Changes the head for the client, and notes it; from now on the request has no retry.
+    mutating func prepare(_ head: inout ResponseHead) {
+        let status = Int(head.status.code)
+        record.status = status
+        record.respond(attemptedAt: attempt?.start, isStream: head.isStream, proxy.monitor)
         switch entrance {
-        case .site(let view): view.prepare(head, to: request) { failover.home }
-        case .api(let view): view.prepare(head, home: failover.home, relay: relay)
+        case .site(let view): view.prepare(&head, to: request) { home }
+        case .api(let view): view.prepare(&head.fields, home: home, relay: relay)
         }
-        failover.responded(head.status, at: record.response?.at ?? MonotonicClock.now)
+        (isRepeatable, body) = (false, nil)
+        let (target, now) = (history.target, record.response?.at ?? MonotonicClock.now)
+        attempt?.responded(to: target, status: status, at: now)
+    }
+
+    /// The instance that the client should come back to; `nil` if its own is only passed over now.
+    private var home: InstanceKey? {
+        guard let attempt, case .instance(let wanted) = key, !wanted.matches(attempt.instance)
+        else { return attempt?.instance }
+        return proxy.traffic.has(wanted, in: attempt.service) ? nil : attempt.instance
     }
 
     /// The third member through which the attempt goes; `nil` on a direct route.
@@ -184,12 +271,12 @@ struct Ingress: ~Copyable {
     /// Notes that the instance has sent all, while the client may need the spool for long.
     mutating func leaveInstance() {
         member = nil
-        failover.end()
+        endAttempt()
     }
 
     /// Notes an error, by default that of the attempts; returns its response if one `isAwaited`.
     mutating func refuse(_ other: Problem?, isAwaited: Bool) -> Response? {
-        let problem: Problem = other ?? problem ?? .server(.shuttingDown)
+        let problem: Problem = other ?? setbacks.last ?? .server(.shuttingDown)
         proxy.counts.failed.increment()
         record.fail(with: problem)
         guard isAwaited else { return nil }
@@ -206,9 +293,22 @@ struct Ingress: ~Copyable {
 
     /// `withoutBytes` have been counted as content, and have never left a spool.
     mutating func finish(withoutBytes unsent: Int) {
-        failover.end()
+        endAttempt()
         record.bytesOut -= unsent
         if proxy.monitor.isLogging { record.describe(request, at: site) }
         proxy.monitor.note(record)
     }
+}
+
+/// What has kept a request from its response.
+private struct Setbacks: Blank {
+    var waitingSince: Instant?
+    /// Why the request has last had to wait.
+    var obstacle: Problem?
+    /// The error of an attempt that may have been carried out.
+    ///
+    /// The client gets it in place of a later error, which could say that nothing was done.
+    var doubt: Problem?
+    /// Why the request has had its last attempt.
+    var last: Problem?
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Counting
+import Determinism
 import GatewayAPI
 import HTTP1
 package import HTTPClient
@@ -96,80 +97,74 @@ package final class ProxyBackend: Sendable {
 
     /// Returns the request for the application, or throws why `caller` may not make it.
     ///
-    /// `sent` stays as it is, for another attempt. The address is the one under which the
-    /// application and the client see it; `nil` for a visitor.
-    func admit(_ sent: ClientRequest, from caller: String) throws(ProxyRefusal)
-        -> (request: ClientRequest, address: ApplicationAddress?)
+    /// The address is the one under which the application and the client see it; `nil` for a
+    /// visitor. Most requests of visitors lose nothing here, and are not copied.
+    func admit(_ sent: RequestHead, from caller: String) throws(ProxyRefusal)
+        -> (request: RequestHead, address: ApplicationAddress?)
     {
         guard let upstream else {
             throw counted(
                 ProxyRefusal(.noUpstream, "It has no application; start its pingd with --upstream.")
             )
         }
-        guard needsChange(sent) else { return (sent, nil) }
-        let request: ClientRequest = sent.copy()
-        try restrict(request)
+        var request: RequestHead = sent
+        try restrict(&request)
         // Only a public listener proxies `Host`. Its visitors must not learn this node's name from
         // an application that shows its requests.
-        let isPublic: Bool = request.contains(.host)
-        let address = PublicAddress(forwardedIn: request).map {
-            ApplicationAddress(
-                authority,
-                isSecure: upstream.address.isSecure,
-                behind: $0,
-                keepsHost: settings.keepsHost
-            )
-        }
-        let keepsHost: Bool =
-            address == nil && request.containsOnce(.host) && !request.contains(.connection)
-        let host: String? = keepsHost ? nil : address?.authority ?? request[.host] ?? authority
-        let offer: UpgradeOffer? = request.isUpgrade ? UpgradeOffer(request[.upgrade]) : nil
-        if isPublic { request.timeout = Self.timeout(in: request) }
-        if request.logsInConnection {
-            request.loginOwner = Self.owner(ofLogin: request.fields, at: caller)
-        }
+        let isPublic: Bool = sent.fields.contains(.host)
         // The fields are filtered here too, because the peer may not have done it.
         request.dropHopByHop()
-        request.drop(.answered | .betweenNodes | (keepsHost ? .none : .host))
+        request.drop(.answered | .betweenNodes)
         request.dropForgeries(isFromProxy: true, mayChangePath: !isPublic && settings.paths.isEmpty)
         if !isPublic, caller != name { request.add(.via, via) }
-        address?.translateRequest(&request.fields)
-        if address?.publicAddress.prefix.isEmpty == true { request.fields.remove(.forwardedPrefix) }
-        if let host { request.add(.host, host) }
-        if let offer { request.add(.upgrade, offer.text) }
-        // The bytes of the other protocol are no body.
-        if request.isUpgrade { request.length = .none }
+        var address: ApplicationAddress?
+        if let shown = PublicAddress(forwardedIn: sent.fields) {
+            let own = ApplicationAddress(
+                authority,
+                isSecure: upstream.address.isSecure,
+                behind: shown,
+                keepsHost: settings.keepsHost
+            )
+            request.changeFields(own.translateRequest)
+            request.drop(.host)
+            request.add(.host, own.authority)
+            address = own
+        } else if !request.fields.contains(.host) || request.fields.repeats(.host) {
+            request.drop(.host)
+            request.add(.host, sent.fields[.host] ?? authority)
+        }
+        if isPublic, let timeout = sent.timeout {
+            let granted: Duration = min(timeout, ProxySettings.longestTimeout)
+            request.add(.pingdTimeout, "\(granted.nanoseconds / 1_000_000)")
+        }
+        if sent.fields.logsInConnection {
+            request.add(.pingdLogin, Self.owner(ofLogin: sent.fields, at: caller))
+        }
+        if sent.isUpgrade {
+            if let offer = UpgradeOffer(sent.fields[.upgrade]) { request.add(.upgrade, offer.text) }
+            // The bytes of the other protocol are no body.
+            request.length = .none
+        }
         return (request, address)
     }
 
-    /// False for most requests of visitors, which their listener has made ready.
-    private func needsChange(_ request: ClientRequest) -> Bool {
-        !settings.methods.isEmpty || !settings.paths.isEmpty || !request.containsOnce(.host)
-            || !request.isFiltered || request.mayHave(.answered | .betweenNodes)
-            || request.isUpgrade || request.logsInConnection || request.contains(.forwardedPrefix)
-    }
-
     /// Throws unless the method and the path are allowed.
-    private func restrict(_ request: ClientRequest) throws(ProxyRefusal) {
+    private func restrict(_ request: inout RequestHead) throws(ProxyRefusal) {
         guard settings.methods.isEmpty || settings.methods.contains(request.method.name) else {
             let sentence: String = "It does not allow the method \(request.method.name)"
             throw counted(ProxyRefusal(forbidding: .method, sentence))
         }
-        guard let target = allowed(request.target) else {
-            throw counted(ProxyRefusal(forbidding: .path, "It does not allow that path"))
-        }
-        request.target = target
-    }
-
-    /// The `timeout` of a visitor's site.
-    private static func timeout(in head: ClientRequest) -> Duration? {
-        guard let time = head[.pingdTimeout].flatMap({ Int($0) }), time > 0 else { return nil }
-        return min(.milliseconds(time), ProxySettings.longestTimeout)
+        guard !settings.paths.isEmpty else { return }
+        guard let normal = try? ProxyPath.normalized(request.path),
+            settings.paths.contains(where: { ProxyPath.isBelow(normal, $0) })
+        else { throw counted(ProxyRefusal(forbidding: .path, "It does not allow that path")) }
+        // The application gets the path in the form in which it was checked.
+        request.target = normal + (request.query.map { "?" + $0 } ?? "")
     }
 
     /// The address tells apart the clients of a proxy, and those of a node with 0.4.0.
     private static func owner(ofLogin fields: HeaderFields, at caller: String) -> String {
-        [fields[RequestProxy.loginField] ?? "", fields[.forwardedFor] ?? "", caller].joined(
+        [fields[.pingdLogin] ?? "", fields[.forwardedFor] ?? "", caller].joined(
             separator: "\n"
         )
     }
@@ -177,16 +172,6 @@ package final class ProxyBackend: Sendable {
     private func counted(_ refusal: ProxyRefusal) -> ProxyRefusal {
         counts.refused.increment()
         return refusal
-    }
-
-    /// Returns the target in the form in which it was checked; `nil` if its path is not allowed.
-    private func allowed(_ target: String) -> String? {
-        guard !settings.paths.isEmpty else { return target }
-        let path = target.prefix { $0 != "?" }
-        guard let normal = try? ProxyPath.normalized(String(path)),
-            settings.paths.contains(where: { ProxyPath.isBelow(normal, $0) })
-        else { return nil }
-        return normal + target.dropFirst(path.count)
     }
 }
 

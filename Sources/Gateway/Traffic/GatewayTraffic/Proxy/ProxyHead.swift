@@ -20,30 +20,27 @@ package struct ProxyHead: Sendable {
         viaHTTP11 = "1.1 \(token)"
     }
 
-    /// Fills the empty `head` for the member; throws if the request must not be proxied.
+    /// Returns the head for the member; throws if the request must not be proxied.
     ///
     /// `hidesToken` removes `Authorization`, which then holds a token for this node.
-    func pass(
-        _ request: Request,
-        at target: ApplicationTarget,
-        hidesToken: Bool,
-        into head: ClientRequest
-    ) throws(Problem) {
+    func pass(_ request: Request, at target: ApplicationTarget, hidesToken: Bool) throws(Problem)
+        -> RequestHead
+    {
         guard !hasPassed(request.fields) else { throw .proxyLoop }
-        head.pass(request.head)
+        var head: RequestHead = request.head.passedOn()
         head.target = request.rawQuery.map { target.path + "?" + $0 } ?? target.path
         // `Forwarded` names the host.
         head.drop(.host | .answered | .forwarding | .betweenNodes)
         let earlier = ForwardedAddress(request)
         head.dropForgeries(isFromProxy: earlier.isBelieved, mayChangePath: earlier.isBelieved)
-        if hidesToken, head.contains(.authorization) { head.fields.remove(.authorization) }
-        var own = HeaderFields()
-        own.reserve(320)
-        own.append(.via, request.version == .http10 ? viaHTTP10 : viaHTTP11)
-        addAddresses(request, target.address, after: earlier, to: &own)
-        if !head.contains(.requestID) { own.append(.requestID, request.id) }
-        head.add(own)
+        head.changeFields { fields in
+            if hidesToken { fields.remove(.authorization) }
+            fields.append(.via, request.version == .http10 ? viaHTTP10 : viaHTTP11)
+            addAddresses(request, target.address, after: earlier, to: &fields)
+            if !fields.contains(.requestID) { fields.append(.requestID, request.id) }
+        }
         head.addUpgrade(of: request.head)
+        return head
     }
 
     /// Whether `Via` names this node (RFC 9110 §7.6.3).
@@ -90,12 +87,12 @@ package struct ProxyHead: Sendable {
     }
 }
 
-extension ClientRequest {
+extension RequestHead {
     /// Completes the head with the request's wish for another protocol.
     ///
     /// A server may ignore the wish (RFC 9110 §7.8), and this one does if the request has a body,
     /// and for HTTP/2, which every client can do without.
-    func addUpgrade(of request: RequestHead) {
+    mutating func addUpgrade(of request: RequestHead) {
         guard request.fields.contains(.upgrade), request.version == .http11, length == .none,
             let offer = UpgradeOffer(request.fields.wantedUpgrade)
         else { return }

@@ -164,20 +164,19 @@ final class ProxyView: Sendable {
         self.hidesToken = hidesToken
     }
 
-    func pass(_ request: Request, into head: ClientRequest) throws(Problem) {
-        try heads.pass(request, at: target, hidesToken: hidesToken, into: head)
+    func pass(_ request: Request) throws(Problem) -> RequestHead {
+        try heads.pass(request, at: target, hidesToken: hidesToken)
     }
 
+    /// With `Pingd-Key`, a client keeps its requests at one instance.
     func key(of request: Request) -> Affinity? {
-        request.fields[Failover.keyField].flatMap { $0.isEmpty ? nil : .owner(Ownership(of: $0)) }
+        request.fields["Pingd-Key"].flatMap { $0.isEmpty ? nil : .owner(Ownership(of: $0)) }
     }
 
     /// Names the member that this node has chosen, and the `relay` through which the response came.
-    func prepare(_ head: ResponseHead, home: InstanceKey?, relay: String?) {
-        var fields: HeaderFields = head.fields
+    func prepare(_ fields: inout HeaderFields, home: InstanceKey?, relay: String?) {
         heads.translate(&fields, ofResponseTo: target)
         if let home { fields.nameMember(home.member) }
         fields.nameDetour(through: relay)
-        head.fields = fields
     }
 }

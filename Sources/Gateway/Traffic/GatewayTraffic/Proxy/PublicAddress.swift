@@ -18,11 +18,11 @@ struct PublicAddress: Equatable, Sendable {
     var prefix: String
 
     /// The address that the other node has told; `nil` if that is an older pingd.
-    init?(forwardedIn head: ClientRequest) {
-        guard let prefix = head[.forwardedPrefix] else { return nil }
+    init?(forwardedIn fields: HeaderFields) {
+        guard let prefix = fields[.forwardedPrefix] else { return nil }
         self.prefix = prefix
-        authority = head[.forwardedHost] ?? ""
-        scheme = head[.forwardedProto] ?? "http"
+        authority = fields[.forwardedHost] ?? ""
+        scheme = fields[.forwardedProto] ?? "http"
     }
 
     init(scheme: String = "http", authority: String = "", prefix: String) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTP1
+import Synchronization
 
 /// Follows the body of an `Exchange`: whether it flows, and how much the client may send.
 struct RequestBody {
@@ -29,7 +30,7 @@ struct RequestBody {
     init() {}
 
     /// `wanted` are the bytes that the client may send unasked.
-    init(of head: ClientRequest, wanted: Int, limit: Int?) {
+    init(of head: borrowing RequestHead, wanted: Int, limit: Int?) {
         hasContent = head.hasBody
         self.wanted = wanted
         self.limit = head.isUpgrade ? .max : limit ?? .max
@@ -74,5 +75,40 @@ struct RequestBody {
         guard room >= Self.step else { return nil }
         wanted += room
         return room
+    }
+}
+
+/// The body of a request, kept so that another instance can get it.
+final class KeptBody {
+    /// Bytes of one body.
+    static let limit: Int = 1 << 20
+    /// Bytes of all bodies of the process.
+    private static let totalLimit: Int = 64 << 20
+    private static let total = Atomic<Int>(0)
+
+    private(set) var content: [UInt8] = []
+    /// `nil` until the body has ended.
+    var trailers: HeaderFields?
+    /// The bytes that this body has taken of `total`.
+    private var share: Int = 0
+    /// The first bytes, which a `HeldUpload` has counted against its own limits.
+    private let held: Int
+
+    init(held: Int) { self.held = held }
+
+    deinit { Self.total.subtract(share, ordering: .relaxed) }
+
+    /// Returns false if the body has become too large to keep.
+    func add(_ bytes: [UInt8]) -> Bool {
+        let beyond: Int = content.count + bytes.count - held
+        guard beyond <= Self.limit else { return false }
+        if case let count = min(beyond, bytes.count), count > 0 {
+            share += count
+            guard Self.total.add(count, ordering: .relaxed).newValue <= Self.totalLimit else {
+                return false
+            }
+        }
+        if content.isEmpty { content = bytes } else { content += bytes }
+        return true
     }
 }

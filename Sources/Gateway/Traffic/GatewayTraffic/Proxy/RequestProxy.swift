@@ -30,9 +30,6 @@ package final class RequestProxy: Sendable {
         }
     }
 
-    /// The field that tells the instance's node whose login a request is a step of.
-    static let loginField: String = "Pingd-Login"
-
     /// How much longer than the instance's node this one waits, so that the other's error counts.
     static let timeoutMargin: Duration = .seconds(5)
 
@@ -84,85 +81,96 @@ package final class RequestProxy: Sendable {
         let hops = ForwardLimit(request.head, hops: hops(to: destination))
         if case .reached = hops { return .now(ForwardLimit.response(to: request.method)) }
         let site: SiteView? = entrance.site
+        var record: RequestRecord { RequestRecord(service: destination.series, site: tally) }
         let pool: ExchangePool = .ofThisLoop
-        let head: ClientRequest = pool.emptyHead()
+        var head: RequestHead
+        let key: Affinity?
         do throws(Problem) {
             switch entrance {
-            case .site(let view): try view.pass(request, into: head)
-            case .api(let view): try view.pass(request, into: head)
+            case .site(let view):
+                (head, key) = (
+                    try view.pass(request, in: pool.spareFields()), view.key(of: request)
+                )
+            case .api(let view): (head, key) = (try view.pass(request), view.key(of: request))
             }
         } catch {
-            var record = RequestRecord(service: destination.series, site: tally)
+            var record: RequestRecord = record
             record.describe(request, at: site)
             let response: Response = site?.response(for: error, to: request) ?? error.response
             return refuse(record, error, with: response)
         }
-        if case .left(let count) = hops { head.fields.set("Max-Forwards", "\(count)") }
-        if head.logsInConnection {
-            // No client can compute this value, because each process hashes with a random key.
-            head.add(Self.loginField, "\(UInt(bitPattern: client.connection.hashValue))")
+        if case .left(let count) = hops { head.changeFields { $0.set("Max-Forwards", "\(count)") } }
+        if head.fields.logsInConnection {
+            // Tells the instance's node whose login this is a step of. No client can compute the
+            // value, because each process hashes with a random key.
+            head.add(.pingdLogin, "\(UInt(bitPattern: client.connection.hashValue))")
         }
-        var listener: any ClientListener =
-            if let site, site.policy.buffers, uploads.collects(head, request.head.fields) {
-                hold(head, request, site, destination, tally)
-            } else {
-                exchange(of: pool, head, request, entrance, destination, held: nil) {
-                    RequestRecord(service: destination.series, site: tally)
-                }
-            }
+        var listener: any ClientListener
+        if let site, site.policy.buffers, uploads.collects(head, request.head.fields) {
+            listener = hold(head, of: request, at: site, to: destination, key: key, record)
+        } else {
+            let ingress = Ingress(
+                request,
+                as: head,
+                entrance,
+                record,
+                to: destination,
+                key: key,
+                of: self
+            )
+            listener = open(head, ingress, held: 0, in: pool)
+        }
         if site?.policy.compresses == true { listener = GzipResponse(to: request, of: listener) }
         return .attach(timeout: timeout(of: site), listener)
     }
 
     /// Collects an upload before its exchange begins.
     private func hold(
-        _ head: ClientRequest,
-        _ request: Request,
-        _ site: SiteView,
-        _ destination: Destination,
-        _ tally: SiteTally?
+        _ head: RequestHead,
+        of request: Request,
+        at site: SiteView,
+        to destination: Destination,
+        key: Affinity?,
+        _ record: consuming RequestRecord
     ) -> HeldUpload {
-        var record = RequestRecord(service: destination.series, site: tally)
-        head.expectsContinue = false
         record.describe(request, at: site)
         return HeldUpload(after: request.fields, site.policy, within: uploads, among: openRequests)
-        {
-            [self, record = consume record] outcome in
+        { [self, record = consume record] outcome in
             guard case .collected(let length, let wanted) = outcome else {
                 return note(outcome, in: record)
             }
+            var head: RequestHead = head
+            head.expectsContinue = false
             // Django takes a body in chunks for an empty one.
-            if let length { head.length = .known(length) }
-            return exchange(of: .ofThisLoop, head, request, .site(site), destination, held: wanted)
-            { record }
+            if let length { head.length = .bytes(length) }
+            var ingress = Ingress(
+                request,
+                as: head,
+                .site(site),
+                record,
+                to: destination,
+                key: key,
+                of: self
+            )
+            // A body from the disk comes at the instance's pace, so a refusal follows within this.
+            ingress.body = KeptBody(held: max(wanted, KeptBody.limit))
+            return open(head, ingress, held: wanted, in: .ofThisLoop)
         }
     }
 
-    /// `held` are the bytes that come unasked from a `HeldUpload`.
+    /// `held` bytes come unasked from a `HeldUpload`.
     @inline(__always)
-    private func exchange(
-        of pool: ExchangePool,
-        _ head: ClientRequest,
-        _ request: Request,
-        _ entrance: Entrance,
-        _ destination: Destination,
-        held: Int?,
-        record: () -> RequestRecord
-    ) -> Exchange {
-        let key: Affinity? =
-            switch entrance {
-            case .site(let view): view.key(of: request)
-            case .api(let view): view.key(of: request)
-            }
-        // A body from the disk comes at the instance's pace, so a refusal follows within this.
-        let kept: KeptBody? = held.map { KeptBody(held: max($0, KeptBody.limit)) }
-        let failover = Failover(head, to: destination, key: key, kept, traffic)
+    private func open(
+        _ head: consuming RequestHead,
+        _ ingress: consuming Ingress,
+        held: Int,
+        in pool: ExchangePool
+    )
+        -> Exchange
+    {
         let exchange: Exchange = pool.exchange(among: traffic.loops)
-        exchange.open(
-            head,
-            RequestBody(of: head, wanted: held ?? 0, limit: entrance.site?.policy.maxBody),
-            from: Ingress(request, entrance, record(), failover, of: self)
-        )
+        let body = RequestBody(of: head, wanted: held, limit: ingress.site?.policy.maxBody)
+        exchange.open(head, body, from: ingress)
         return exchange
     }
 

@@ -65,34 +65,39 @@ final class SiteView: Sendable {
 
     // MARK: The request
 
-    /// Fills the empty `head` for the application; throws if the request must not be proxied.
-    func pass(_ request: Request, into head: ClientRequest) throws(Problem) {
-        let received: RequestHead = request.head
-        guard !Self.isInLoop(received.fields) else { throw .proxyLoop }
+    /// Returns the head for the application; throws if the request must not be proxied.
+    func pass(_ request: Request, in spare: consuming HeaderFields = HeaderFields()) throws(Problem)
+        -> RequestHead
+    {
+        let received: HeaderFields = request.fields
+        guard !Self.isInLoop(received) else { throw .proxyLoop }
         let isFromProxy: Bool = proxies.contains(request.client)
-        head.pass(received)
+        var head: RequestHead = request.head.passedOn(in: spare)
         // With `X-Forwarded-Prefix`, the instance's node would rewrite addresses.
         head.drop(.answered | .ofNodes | .forwarding)
         // Few proxies remove the fields that change the path.
         head.dropForgeries(isFromProxy: isFromProxy, mayChangePath: false)
-        head.add(ownFields)
-        // `Connection: Host` has removed it.
-        if !head.contains(.host) { head.add(.host, like: .host, of: received) }
         var clients: String = request.clientHost
         if isFromProxy {
-            clients = (received.fields.values(of: .forwardedFor) + [clients]).filter { !$0.isEmpty }
+            clients = (received.values(of: .forwardedFor) + [clients]).filter { !$0.isEmpty }
                 .joined(separator: ", ")
         }
-        if !clients.isEmpty { head.add(.forwardedFor, clients) }
         let host: FieldToken =
-            isFromProxy && received.fields.contains(.forwardedHost) ? .forwardedHost : .host
-        head.add(.forwardedHost, like: host, of: received)
-        if !head.contains(.requestID) { head.add(.requestID, request.id) }
-        head.addUpgrade(of: received)
-        cookie?.remove(from: &head.fields)
-        if policy.passwords != nil || hasPasswordOfHost(received.fields) {
-            head.fields.remove(.authorization)
+            isFromProxy && received.contains(.forwardedHost) ? .forwardedHost : .host
+        head.changeFields { fields in
+            fields.append(contentsOf: ownFields)
+            // `Connection: Host` has removed it.
+            if !fields.contains(.host) { fields.append(.host, like: .host, of: received) }
+            if !clients.isEmpty { fields.append(.forwardedFor, clients) }
+            fields.append(.forwardedHost, like: host, of: received)
+            if !fields.contains(.requestID) { fields.append(.requestID, request.id) }
+            cookie?.remove(from: &fields)
+            if policy.passwords != nil || hasPasswordOfHost(received) {
+                fields.remove(.authorization)
+            }
         }
+        head.addUpgrade(of: request.head)
+        return head
     }
 
     /// Counts `Via` too, in which 0.4.0 writes the name.
@@ -125,8 +130,8 @@ final class SiteView: Sendable {
     /// Changes the head for the visitor, who should come back to the instance `home`.
     ///
     /// Sets the cookie only if it changes, so that a late response cannot undo a move.
-    func prepare(_ head: ResponseHead, to request: Request, home: () -> InstanceKey?) {
-        head.drop(Self.hidden)
+    func prepare(_ head: inout ResponseHead, to request: Request, home: () -> InstanceKey?) {
+        head.fields.drop(Self.hidden)
         if policy.hasHeaders { policy.apply(to: &head.fields, of: head.status) }
         guard let cookie, let instance = home(),
             cookie.instance(in: request.fields)?.matches(instance) != true

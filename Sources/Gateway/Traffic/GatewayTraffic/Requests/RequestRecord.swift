@@ -139,6 +139,6 @@ extension ResponseHead {
     var isStream: Bool {
         status == .switchingProtocols
             || length == nil
-                && self[.contentType]?.lowercased().hasPrefix("text/event-stream") == true
+                && fields[.contentType]?.lowercased().hasPrefix("text/event-stream") == true
     }
 }

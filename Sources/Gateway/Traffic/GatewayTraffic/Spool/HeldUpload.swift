@@ -27,14 +27,14 @@ final class HeldUpload: ClientListener {
         }
 
         /// Whether the request has a body that may fit, and that its application can wait for.
-        func collects(_ request: ClientRequest, _ fields: HeaderFields) -> Bool {
+        func collects(_ request: RequestHead, _ fields: HeaderFields) -> Bool {
             // After a break, the client of a resumable upload asks the application where to go on.
             guard request.hasBody,
                 !Self.ofResumableUploads.contains(where: fields.contains)
             else { return false }
             return switch request.length {
             case .none: false
-            case .known(let count): (1...max(memoryLimit, disk.share)).contains(count)
+            case .bytes(let count): (1...max(memoryLimit, disk.share)).contains(count)
             case .chunked: !request.isUpgrade && disk.isOn
             }
         }

@@ -116,7 +116,7 @@ final class ProxyEgress: Client, TurnHandler {
         }
     }
 
-    private func begin(_ head: ClientRequest) {
+    private func begin(_ head: RequestHead) {
         ticket = openRequests.add(head.method, from: .members)
         client = StreamEnding.Client(of: head)
         do throws(ProxyRefusal) {

@@ -19,8 +19,8 @@ enum StreamEnding: Equatable, Sendable {
         /// Cannot get the rest of its response with another request, like the client of a POST.
         case other
 
-        init(of request: ClientRequest) {
-            let wantsEvents: Bool = request[.accept]?.lowercased() == "text/event-stream"
+        init(of request: RequestHead) {
+            let wantsEvents: Bool = request.fields[.accept]?.lowercased() == "text/event-stream"
             self = request.method != .get ? .other : wantsEvents ? .eventSource : .reader
         }
     }

@@ -58,7 +58,6 @@ package struct RequestTally: Sendable {
     private static let slotNanoseconds: Int64 = 10_000_000_000
     private static let slots: Int64 = 6
 
-    package private(set) var total = RequestStatistics()
     /// In the order of `statusClasses`.
     package private(set) var byStatus = InlineArray<6, Int>(repeating: 0)
     /// The sum of the response times.
@@ -67,25 +66,36 @@ package struct RequestTally: Sendable {
     package var watch = FailureWatch()
     /// The first request after a minute without any.
     private var start: Instant = .origin
+    /// A request counts in the latest slot alone; the sums are made when they are read.
+    private var latest: (slot: Int64, statistics: RequestStatistics) = (.min, .init())
+    /// The slots of the minute before `latest`, and the sum of all that have ended.
     private var recent: [(slot: Int64, statistics: RequestStatistics)] = []
+    private var ended = RequestStatistics()
 
     package init() {}
+
+    package var total: RequestStatistics {
+        var sum: RequestStatistics = ended
+        sum.include(latest.statistics)
+        return sum
+    }
 
     /// Returns whether the requests begin to count as failing with this one.
     package mutating func add(_ result: RequestResult, at now: Instant) -> Bool {
         let slot: Int64 = now.nanoseconds / Self.slotNanoseconds
-        if recent.isEmpty || recent[recent.count - 1].slot < slot {
+        if latest.slot < slot {
+            ended.include(latest.statistics)
+            recent.append(exchange(&latest, with: (slot, RequestStatistics())))
             recent.removeAll { $0.slot <= slot - Self.slots }
             if recent.isEmpty { start = now }
-            recent.append((slot, RequestStatistics()))
         }
-        let hasFailed: Bool = result.failure != nil
-        recent[recent.count - 1].statistics.add(hasFailed: hasFailed, bucket: result.bucket)
-        total.add(hasFailed: hasFailed, bucket: result.bucket)
+        latest.statistics.add(hasFailed: result.failure != nil, bucket: result.bucket)
         byStatus[min(max(result.status / 100, 0), 5)] += 1
         seconds += result.seconds
         lastUse = now
-        if let failure = result.failure { return watch.fail(total.requests, failure, at: now) }
+        if let failure = result.failure {
+            return watch.fail(ended.requests + latest.statistics.requests, failure, at: now)
+        }
         if result.bucket != nil { watch.succeed(at: now) }
         return false
     }
@@ -94,7 +104,7 @@ package struct RequestTally: Sendable {
     package func lastMinute(at now: Instant) -> RequestStatistics {
         let first: Int64 = now.nanoseconds / Self.slotNanoseconds - Self.slots + 1
         var sum = RequestStatistics()
-        for (slot, statistics) in recent where slot >= first { sum.include(statistics) }
+        for (slot, statistics) in recent + [latest] where slot >= first { sum.include(statistics) }
         let period: Int64 = now.nanoseconds - max(start.nanoseconds, first * Self.slotNanoseconds)
         sum.perSecond = Double(sum.requests) / max(1, Double(period) / 1e9)
         return sum

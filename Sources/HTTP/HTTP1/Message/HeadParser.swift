@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Parses the head of one request while its bytes arrive.
+struct HeadParser: Equatable, Sendable {
+    private var scanner = LineScanner()
+    private var line: RequestLine?
+    private var section = FieldSection()
+    private var fields = HeaderFields()
+
+    enum Progress {
+        case more
+        /// The head and its length in bytes.
+        case complete(RequestHead, Int)
+    }
+
+    /// Whether the method is HEAD, as far as it has been parsed.
+    var isHead: Bool { line?.method == .head }
+
+    /// Continues to parse; `bytes` must begin with the head at each call.
+    mutating func advance(
+        _ bytes: borrowing Span<UInt8>,
+        _ limits: HeadLimits
+    ) throws(HTTPFault) -> Progress {
+        if case .none = line { line = try readFirstLine(bytes, limits) }
+        guard let line else { return .more }
+        // Most requests come whole, and alone.
+        if fields.isEmpty {
+            fields.reserve(min(bytes.count, 1_024), fields: FieldSection.usualCount)
+        }
+        guard try section.read(bytes, with: &scanner, into: &fields, limits) else { return .more }
+        let length: BodyLength = try section.facts.bodyLength(line.version)
+        let head = RequestHead(
+            exchange(&fields, with: HeaderFields()),
+            line: line,
+            facts: section.facts,
+            length: length,
+            sentBytes: scanner.lineStart
+        )
+        return .complete(head, scanner.lineStart)
+    }
+
+    private mutating func readFirstLine(_ bytes: borrowing Span<UInt8>, _ limits: HeadLimits)
+        throws(HTTPFault) -> RequestLine?
+    {
+        switch scanner.next(in: bytes, limit: max(0, limits.firstLineBytes)) {
+        case .more: return nil
+        case .flaw(let flaw): throw .badRequest(flaw)
+        case .tooLong: throw .uriTooLong(limit: limits.firstLineBytes)
+        case .line(let range): return try RequestLine(bytes, range, limits)
+        }
+    }
+}
+
+/// The first line of a request (RFC 9112 §3).
+struct RequestLine: Equatable, Sendable {
+    let method: HTTPMethod
+    let version: HTTPVersion
+    let target: RequestTarget
+
+    /// Parses the line in `range`, whose parts must be separated by one space.
+    init(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>, _ limits: HeadLimits)
+        throws(HTTPFault)
+    {
+        let end = range.upperBound
+        var methodEnd = range.lowerBound
+        while methodEnd < end, bytes[methodEnd] != ASCII.space {
+            guard ASCII.isToken(bytes[methodEnd]) else { throw .badRequest(.method) }
+            methodEnd += 1
+        }
+        guard methodEnd > range.lowerBound, methodEnd < end else {
+            throw .badRequest(.requestLine)
+        }
+        let targetStart = methodEnd + 1
+        let targetEnd: Int = bytes.first(ASCII.space, from: targetStart, to: end)
+        guard targetEnd > targetStart, targetEnd < end else { throw .badRequest(.requestLine) }
+
+        method = Self.method(bytes, range.lowerBound..<methodEnd)
+        // Before the target: the preface of HTTP/2 has an invalid target, and should get the error
+        // for its version.
+        version = try Self.version(bytes, targetEnd + 1..<end)
+        target = try RequestTarget(bytes, targetStart..<targetEnd, method: method)
+        guard limits.allowsLooseTargets || !target.isLoose else { throw .badRequest(.target) }
+    }
+
+    private static func version(
+        _ bytes: borrowing Span<UInt8>,
+        _ range: Range<Int>
+    ) throws(HTTPFault) -> HTTPVersion {
+        let start = range.lowerBound
+        guard range.count == 8, bytes.holds("HTTP/", at: start..<start + 5),
+            let major = ASCII.digit(bytes[start + 5]), bytes[start + 6] == UInt8(ascii: "."),
+            let minor = ASCII.digit(bytes[start + 7])
+        else { throw .badRequest(.version) }
+        switch (major, minor) {
+        case (1, 1): return .http11
+        case (1, 0): return .http10
+        default: throw .versionNotSupported
+        }
+    }
+
+    private static func method(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) -> HTTPMethod {
+        switch range.count {
+        case 3 where bytes.holds("GET", at: range): .get
+        case 3 where bytes.holds("PUT", at: range): .put
+        case 4 where bytes.holds("POST", at: range): .post
+        case 4 where bytes.holds("HEAD", at: range): .head
+        case 5 where bytes.holds("PATCH", at: range): .patch
+        case 6 where bytes.holds("DELETE", at: range): .delete
+        case 7 where bytes.holds("OPTIONS", at: range): .options
+        default: .other(bytes.string(range))
+        }
+    }
+}
+
+/// The target of a request (RFC 9112 §3.2), as ranges in the bytes of the head.
+struct RequestTarget: Equatable, Sendable {
+    /// If empty, the path is `/`, or `*` if `isWholeServer`.
+    let path: Range<Int>
+    let query: Range<Int>?
+    /// The host and port of the absolute form, which override the Host field.
+    let authority: Range<Int>?
+    /// Whether the target has the asterisk form.
+    let isWholeServer: Bool
+    /// Whether the path or the query breaks the rules of RFC 3986.
+    private(set) var isLoose: Bool = false
+
+    init(
+        _ bytes: borrowing Span<UInt8>,
+        _ range: Range<Int>,
+        method: HTTPMethod
+    ) throws(HTTPFault) {
+        if case .other("CONNECT") = method { throw .badRequest(.authorityForm) }
+        var pathStart = range.lowerBound
+        var authority: Range<Int>?
+        if bytes[pathStart] != UInt8(ascii: "/") {
+            if method == .options, bytes.holds("*", at: range) {
+                self.init(path: pathStart..<pathStart, query: nil, authority: nil, whole: true)
+                return
+            }
+            let found = try Self.authority(bytes, range)
+            authority = found
+            pathStart = found.upperBound
+        }
+        let pathEnd: Int = bytes.first(UInt8(ascii: "?"), from: pathStart, to: range.upperBound)
+        let path = pathStart..<pathEnd
+        var isLoose: Bool = try Self.isLoose(bytes, path, ASCII.path)
+        var query: Range<Int>?
+        if pathEnd < range.upperBound {
+            query = pathEnd + 1..<range.upperBound
+            isLoose =
+                try Self.isLoose(bytes, pathEnd + 1..<range.upperBound, ASCII.query) || isLoose
+        }
+        // For OPTIONS, the absolute form without path and query means the asterisk (§3.2.4).
+        let isWhole = path.isEmpty && query == nil && method == .options
+        self.init(path: path, query: query, authority: authority, whole: isWhole)
+        self.isLoose = isLoose
+    }
+
+    private init(path: Range<Int>, query: Range<Int>?, authority: Range<Int>?, whole: Bool) {
+        self.path = path
+        self.query = query
+        self.authority = authority
+        isWholeServer = whole
+    }
+
+    /// Finds the authority of a target in absolute form.
+    private static func authority(
+        _ bytes: borrowing Span<UInt8>,
+        _ range: Range<Int>
+    ) throws(HTTPFault) -> Range<Int> {
+        var start = range.lowerBound
+        for scheme in ["http://", "https://"] as [StaticString] {
+            let end = range.lowerBound + scheme.utf8CodeUnitCount
+            guard end <= range.upperBound,
+                bytes.holdsIgnoringCase(scheme, at: range.lowerBound..<end)
+            else { continue }
+            start = end
+        }
+        guard start > range.lowerBound else { throw .badRequest(.target) }
+        var end = start
+        while end < range.upperBound, bytes[end] != UInt8(ascii: "/"),
+            bytes[end] != UInt8(ascii: "?")
+        {
+            end += 1
+        }
+        guard HostSyntax.isValid(bytes, start..<end) else { throw .badRequest(.target) }
+        return start..<end
+    }
+
+    /// Whether a byte is not allowed, or a percent sign lacks its two hexadecimal digits.
+    ///
+    /// Throws for a fragment, a space and a control character.
+    private static func isLoose(
+        _ bytes: borrowing Span<UInt8>,
+        _ range: Range<Int>,
+        _ allowed: CharacterTable
+    ) throws(HTTPFault) -> Bool {
+        var isLoose: Bool = false
+        let bytes: Span<UInt8> = bytes.extracting(range)
+        for index in bytes.first(
+            notIn: allowed.withoutPercent,
+            from: 0,
+            to: bytes.count
+        )..<bytes.count {
+            let byte = bytes[index]
+            if !allowed.contains(byte) {
+                guard byte > ASCII.space, byte != ASCII.delete, byte != UInt8(ascii: "#") else {
+                    throw .badRequest(.target)
+                }
+                isLoose = true
+            } else if byte == UInt8(ascii: "%"), !isLoose {
+                isLoose =
+                    index + 2 >= bytes.count || ASCII.hexDigit(bytes[index + 1]) == nil
+                    || ASCII.hexDigit(bytes[index + 2]) == nil
+            }
+        }
+        return isLoose
+    }
+}
+
+/// The syntax of a host with an optional port (RFC 9110 §7.2, RFC 3986 §3.2).
+///
+/// Names may have letters, digits and `-._~`; RFC 3986 allows more, but no machine is named so.
+enum HostSyntax {
+    static func isValid(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) -> Bool {
+        guard let first = range.first else { return false }
+        var index = first
+        if bytes[first] == UInt8(ascii: "[") {
+            guard let close = literalEnd(bytes, range) else { return false }
+            index = close
+        } else {
+            index = bytes.first(notIn: ASCII.hostName, from: first, to: range.upperBound)
+            guard index > first else { return false }
+        }
+        guard index < range.upperBound else { return true }
+        return bytes[index] == UInt8(ascii: ":") && isPort(bytes, index + 1..<range.upperBound)
+    }
+
+    /// The index behind an IPv6 literal in brackets; `nil` if it is malformed.
+    private static func literalEnd(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) -> Int? {
+        var index = range.lowerBound + 1
+        while index < range.upperBound {
+            if bytes[index] == UInt8(ascii: "]") {
+                return index > range.lowerBound + 2 ? index + 1 : nil
+            }
+            guard ASCII.hostAddress.contains(bytes[index]) else { return nil }
+            index += 1
+        }
+        return nil
+    }
+
+    /// Accepts 0 to 65535, and an empty port (RFC 3986 §3.2.3).
+    private static func isPort(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) -> Bool {
+        guard range.count <= 5 else { return false }
+        var port = 0
+        for index in range {
+            guard let digit = ASCII.digit(bytes[index]) else { return false }
+            port = port * 10 + digit
+        }
+        return port <= 65_535
+    }
+}
+
+extension RequestHead {
+    /// Makes the head of a GET that has not come over a connection; `target` is a percent-encoded
+    /// path, and perhaps a query.
+    package static func get(_ target: String) throws(HTTPFault) -> RequestHead {
+        try parse(Array("GET \(target) HTTP/1.1\r\nHost: localhost\r\n\r\n".utf8), HTTPLimits())
+    }
+
+    /// Parses exactly one head.
+    package static func parse(_ bytes: [UInt8], _ limits: HTTPLimits) throws(HTTPFault)
+        -> RequestHead
+    {
+        var parser = HeadParser()
+        // A target with a line end would make two requests.
+        guard
+            case .complete(let head, bytes.count) = try parser.advance(
+                bytes.span,
+                HeadLimits(limits)
+            )
+        else { throw .badRequest(.requestLine) }
+        return head
+    }
+}
