@@ -127,7 +127,7 @@ import Testing
                 letters.map {
                     .init(
                         id: $0,
-                        attempts: 1,
+                        attempt: 1,
                         isExpired: false,
                         age: .zero,
                         content: nil,

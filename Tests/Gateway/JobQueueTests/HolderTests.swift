@@ -127,12 +127,12 @@ import Testing
     @Test func `a lease that is given back counts as no attempt`() {
         let cluster = Holders(2)
         var options = JobChoices()
-        options.attempts = 1
+        options.attemptLimit = 1
         cluster.add([NewJob(id: 1, options, JobContent([]))])
         _ = cluster.ask(.giveBack(cluster.leased(cluster.wait()) ?? []))
         _ = cluster.ask(.release(cluster.leased(cluster.wait()) ?? [], delay: nil))
         let job = cluster.tables[cluster.ranked[0]]?.all[1]?.job
-        #expect(job?.state == .dead && job?.attempts == 1 && job?.leases == 2)
+        #expect(job?.phase == .dead && job?.attempt == 1 && job?.leases == 2)
     }
 
     @Test func `the second holder counts and serves the jobs of a dead first one`() {

@@ -50,7 +50,7 @@ import Testing
         let firsts = (0..<200).map { options.pause(after: 1, of: $0) }
         #expect(firsts.allSatisfy { .seconds(5) ... .seconds(10) ~= $0 } && Set(firsts).count > 190)
         for id: Job.ID in 0..<200 {
-            let pauses = (1..<options.attempts).map { options.pause(after: $0, of: id) }
+            let pauses = (1..<options.attemptLimit).map { options.pause(after: $0, of: id) }
             #expect(
                 pauses.reduce(.zero, +) > .seconds(86_400)
                     && pauses.allSatisfy { $0 <= .seconds(3_600) }
@@ -115,11 +115,11 @@ import Testing
     }
 
     @Test func `a job without attempts or time is a dead letter until it is retried`() {
-        add(1) { $0.attempts = 1 }
+        add(1) { $0.attemptLimit = 1 }
         add(2) { ($0.delay, $0.ttl) = (.seconds(5), .seconds(5)) }
         #expect(lease()?.token.job == 1 && lease() == nil)
         #expect(lease(after: 60) == nil && lease() == nil)
-        #expect(table.all.values.map(\.job.state) == [.dead, .dead])
+        #expect(table.all.values.map(\.job.phase) == [.dead, .dead])
         for (id, isDiscarded): (Job.ID, Bool) in [(1, true), (2, false)] {
             let outcome = requests.endDeadLetter(id, isDiscarded: isDiscarded, in: &table, at: now)
             #expect(outcome == .changed)

@@ -94,7 +94,7 @@ import Testing
         cluster.set(.paused) { $0.isPaused = true }
         for name in cluster.ranked.prefix(2) { cluster.kill(name) }
         #expect(cluster.ask(.settings(nil), at: 2) == .later)
-        #expect(cluster.set(at: 2, .attempts) { $0.defaults.attempts = 3 } == .later)
+        #expect(cluster.set(at: 2, .attempts) { $0.defaults.attemptLimit = 3 } == .later)
         for name in cluster.ranked.prefix(2) { cluster.members[name]?.isRetired = true }
         cluster.pass(.zero)
         #expect(cluster.ask(.settings(nil), at: 2) == .settings(nil, copies: 0))
@@ -186,7 +186,7 @@ import Testing
         cluster.start(cluster.ranked[0], disk: cluster.tables[cluster.ranked[0]] ?? MemoryTable())
         cluster.pass(.zero)
         let merged = cluster.tables[cluster.ranked[0]]?.all[job[0].id]?.job
-        #expect(merged?.attempts == 2 && merged?.history.failures.map(\.error) == ["no"])
+        #expect(merged?.attempt == 2 && merged?.history.failures.map(\.error) == ["no"])
     }
 
     // MARK: Disks

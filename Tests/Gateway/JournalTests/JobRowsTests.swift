@@ -41,11 +41,11 @@ extension JobStore {
             for (queue, member) in [("p", "a"), ("p", "b"), ("q", "a"), ("q", "b")] {
                 records.append(try table.due(in: queue, of: member, by: now, limit: 3))
                 var range = JobRange()
-                for state in [nil, Job.State.leased] {
+                for phase in [nil, Job.Phase.running] {
                     records.append(try table.scheduled(in: queue, of: member, range, limit: 2))
                     range.after = records.last?.first?.job.position ?? .first
                     range.dueBy = now + .seconds(60)
-                    range.state = state
+                    range.phase = phase
                 }
                 records.append(try table.scheduled(in: queue, of: member, range, limit: 9))
                 records.append(try table.deadLetters(in: queue, after: 3, limit: 3))
@@ -53,8 +53,8 @@ extension JobStore {
                     try table.unsent(to: member, limit: 99).sorted { $0.job.id < $1.job.id }
                 )
                 times.append(try table.nextDue(in: queue, of: member, after: now))
-                let (delayed, leased) = try table.notDue(in: queue, of: member, at: now)
-                counts += [delayed, leased, table.tally.bytes]
+                let (delayed, running) = try table.notDue(in: queue, of: member, at: now)
+                counts += [delayed, running, table.tally.bytes]
             }
             sums = [table.tally.primaries, table.tally.unsent]
         }
@@ -73,10 +73,16 @@ extension JobStore {
             in: one(of: "p", "q"),
             by: one(of: "a", "b")
         )
-        record.job.state = one(of: .waiting, .leased, .dead, .done)
-        record.job.due = .origin + chance.part(of: .seconds(200)) - .seconds(50)
+        let time = Instant.origin + chance.part(of: .seconds(200)) - .seconds(50)
+        record.job.state =
+            one(
+                of: .waiting(due: time),
+                .running(until: time, place: .origin),
+                .dead(since: time),
+                .done
+            )
         if record.job.state == .done || one(of: false, false, true) {
-            record.endedAt = record.job.due
+            record.endedAt = time
         }
         record.copies = [
             JobRecord.Copy(of: "b", one(of: .lacking, .behind, .current), ownRun: one(of: nil, 4))

@@ -22,7 +22,7 @@ enum JobProperties {
         }
         if let value = JobRecord.read(input) {
             try hold(value.bytes.withUnsafeBytes(JobRecord.read) == value, again)
-            _ = value.job.options.pause(after: value.job.attempts, of: value.job.id)
+            _ = value.job.options.pause(after: value.job.attempt, of: value.job.id)
             _ = value.removal
         }
         _ = JobCursor(bytes: bytes)

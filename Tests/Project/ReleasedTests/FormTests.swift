@@ -189,7 +189,7 @@ import Testing
 
     @Test func `the calls and replies of job queues have the bytes that were released`() throws {
         var job = Job(7, in: "q", JobOptions(), by: "one", replicas: ["one", "two"], at: .origin)
-        job.due = .origin - .seconds(2)
+        job.state = .waiting(due: .origin - .seconds(2))
         let token = LeaseToken(job: 7, lease: 2, member: "one")
         let content = JobContent([65])
         let actions: [QueueRequest.Action] = [
@@ -202,9 +202,9 @@ import Testing
         ]
         let replies: [QueueReply] = [
             .later, .failed, .added(copies: 2, isRepeated: false), .refused(.diskFull, limit: 9),
-            .leased([.init(token: token, attempt: 1, attempts: 60, content: content)]),
+            .leased([.init(token: token, attempt: 1, attemptLimit: 60, content: content)]),
             .outcomes([.changed, .outdated, .later, .ask("two")]),
-            .dead([.init(id: 7, attempts: 2, isExpired: true, age: .seconds(1), content: content)]),
+            .dead([.init(id: 7, attempt: 2, isExpired: true, age: .seconds(1), content: content)]),
             .counts(
                 [
                     QueueCount(

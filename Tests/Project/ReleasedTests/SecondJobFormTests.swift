@@ -28,7 +28,7 @@ import Testing
         job.history.noteFailure(FailureReport(error: "no", isFinal: true), of: 1, at: .origin)
         settings.defaults.delay = .seconds(1)
         settings.defaults.ttl = .seconds(2)
-        settings.defaults.attempts = 3
+        settings.defaults.attemptLimit = 3
         settings.defaults.backoff = .seconds(4)
         settings.lease = .seconds(5)
         settings.sqsWait = .seconds(6)
@@ -58,12 +58,17 @@ import Testing
     }
 
     @Test func `replies have the bytes that were released`() throws {
-        var leased = JobRequests.Leased(token: token, attempt: 1, attempts: 60, content: content)
+        var leased = JobRequests.Leased(
+            token: token,
+            attempt: 1,
+            attemptLimit: 60,
+            content: content
+        )
         leased.age = .seconds(1)
         leased.duration = .seconds(2)
         var dead = QueueReply.DeadLetter(
             id: 7,
-            attempts: 2,
+            attempt: 2,
             isExpired: true,
             age: .seconds(1),
             content: content

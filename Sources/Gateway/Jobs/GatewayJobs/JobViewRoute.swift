@@ -172,17 +172,17 @@ struct JobClock {
         var body = JobBody(
             id: job.id.jobText,
             state: view.state.rawValue,
-            attempt: job.attempts,
-            attempts: job.options.attempts
+            attempt: job.attempt,
+            attempts: job.options.attemptLimit
         )
         body.addedAt = job.history.added.map(text)
         body.ageSeconds = job.history.added.map(seconds)
         body.worker = job.history.worker
         body.failures = failures(in: job.history)
-        if view.state == .waiting || view.state == .delayed { body.dueAt = text(job.due) }
+        if view.state == .waiting || view.state == .delayed { body.dueAt = job.turn.map(text) }
         if view.state == .running {
             body.runningSeconds = job.history.since.map(seconds)
-            body.leaseEndsAt = text(job.due)
+            body.leaseEndsAt = job.turn.map(text)
         }
         body.bytes = view.content?.payload.count
         if let content { body.show(payload: content.payload, attributes: content.shownAttributes) }

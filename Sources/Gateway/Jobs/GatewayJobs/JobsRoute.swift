@@ -213,7 +213,7 @@ extension JobChoices {
                     reason: "attempts must be a whole number from 1 to 10000."
                 )
             }
-            attempts = number
+            attemptLimit = number
         }
     }
 }

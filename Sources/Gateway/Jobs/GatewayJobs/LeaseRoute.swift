@@ -66,7 +66,7 @@ struct LeaseRoute: Sendable {
             json.member("id", job.token.job.jobText)
             json.member("token", job.token.text)
             json.member("attempt", job.attempt)
-            json.member("attempts", job.attempts)
+            json.member("attempts", job.attemptLimit)
             if let age = job.age {
                 json.member(
                     "addedAt",

@@ -61,7 +61,7 @@ struct QueuesRoute: Sendable {
             var job = DeadJobsBody.Job(
                 id: letter.id.jobText,
                 reason: letter.isExpired ? "ttl" : "attempts",
-                attempts: letter.attempts,
+                attempts: letter.attempt,
                 diedAt: clock.text(.origin - letter.age),
                 payload: letter.content?.payload ?? []
             )

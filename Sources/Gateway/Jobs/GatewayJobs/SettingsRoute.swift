@@ -108,7 +108,7 @@ extension QueueSettingsBody {
         lease = settings.lease?.text
         delay = settings.defaults.delay?.text
         ttl = settings.defaults.ttl?.text
-        attempts = settings.defaults.attempts
+        attempts = settings.defaults.attemptLimit
         backoff = settings.defaults.backoff?.text
         sqsWait = settings.sqsWait?.text
         maxWait = settings.maxWait?.text

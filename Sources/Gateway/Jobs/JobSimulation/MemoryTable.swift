@@ -60,25 +60,25 @@ package struct MemoryTable: JobTable {
         -> [JobRecord]
     {
         let line: [JobPosition] = schedule[Line(queue: queue, primary: primary)] ?? []
-        return line[line.index(above: range.after)...].prefix { $0.due <= range.dueBy }
-            .filter { $0.state == range.state ?? $0.state }.prefix(limit).compactMap { all[$0.id] }
+        return line[line.index(above: range.after)...].prefix { $0.turn <= range.dueBy }
+            .filter { $0.phase == range.phase ?? $0.phase }.prefix(limit).compactMap { all[$0.id] }
     }
 
     package func nextDue(in queue: String, of primary: String, after now: Instant) -> Instant? {
-        schedule[Line(queue: queue, primary: primary)]?.first { $0.due > now }?.due
+        schedule[Line(queue: queue, primary: primary)]?.first { $0.turn > now }?.turn
     }
 
     package func notDue(in queue: String, of primary: String, at now: Instant)
-        -> (delayed: Int, leased: Int)
+        -> (delayed: Int, running: Int)
     {
-        let jobs = schedule[Line(queue: queue, primary: primary)]?.filter { $0.due > now } ?? []
-        let leased = jobs.count { $0.state == .leased }
-        return (jobs.count - leased, leased)
+        let jobs = schedule[Line(queue: queue, primary: primary)]?.filter { $0.turn > now } ?? []
+        let running = jobs.count { $0.phase == .running }
+        return (jobs.count - running, running)
     }
 
     package func deadLetters(in queue: String, after id: Job.ID?, limit: Int) -> [JobRecord] {
         let letters = records(after: id, limit: .max).filter {
-            $0.endedAt == nil && $0.job.state == .dead && $0.job.queue == queue
+            $0.endedAt == nil && $0.job.phase == .dead && $0.job.queue == queue
         }
         return Array(letters.prefix(limit))
     }

@@ -92,7 +92,7 @@ struct QueueClients {
         let key: Job.ID = cluster.chance.index(below: 4) == 0 ? 1 << 127 : 0
         let id: Job.ID = key | Job.ID(cluster.chance.next()) << 62
         var choices = JobChoices()
-        choices.attempts = 2
+        choices.attemptLimit = 2
         choices.delay = .seconds(cluster.chance.index(below: 4) == 0 ? 100 : 0)
         if cluster.chance.index(below: 10) == 0 { choices.ttl = .seconds(20) }
         sent.insert(id)

@@ -12,7 +12,7 @@ package struct SQSMessage: Equatable, Sendable {
     private static let fallback: JobChoices = {
         var choices = JobChoices()
         choices.backoff = .zero
-        choices.attempts = 10_000
+        choices.attemptLimit = 10_000
         return choices
     }()
 

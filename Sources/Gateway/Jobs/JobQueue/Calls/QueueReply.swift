@@ -17,7 +17,8 @@ package enum QueueReply: Equatable, Sendable {
 
     package struct DeadLetter: Equatable, Sendable {
         package let id: Job.ID
-        package let attempts: Int
+        /// The number of its last attempt.
+        package let attempt: Int
         /// Whether its time has run out, rather than its attempts.
         package let isExpired: Bool
         /// How long it has been dead.
@@ -111,7 +112,7 @@ extension JobWriter {
     fileprivate mutating func add(_ job: JobRequests.Leased) {
         add(job.token)
         add(job.attempt)
-        add(job.attempts)
+        add(job.attemptLimit)
         add(job.content)
         guard form >= .second else { return }
         add(optional: job.age) { $0.add($1) }
@@ -137,7 +138,7 @@ extension JobWriter {
 
     fileprivate mutating func add(_ letter: QueueReply.DeadLetter) {
         add(letter.id)
-        add(letter.attempts)
+        add(letter.attempt)
         add(letter.isExpired)
         add(letter.age)
         guard form >= .second else { return add(payload: letter.content?.payload ?? []) }
@@ -198,7 +199,7 @@ extension JobReader {
         .init(
             token: token(),
             attempt: count(),
-            attempts: count(),
+            attemptLimit: count(),
             content: content(),
             age: form == .first ? nil : optional { $0.duration() },
             duration: form == .first ? nil : optional { $0.duration() }
@@ -221,11 +222,11 @@ extension JobReader {
     private mutating func deadLetter() -> QueueReply.DeadLetter {
         .init(
             id: id(),
-            attempts: count(),
+            attempt: count(),
             isExpired: flag(),
             age: duration(),
             content: form == .first ? content() : optional { $0.content() },
-            history: form == .first ? JobHistory() : history(),
+            history: form == .first ? JobHistory() : history().history,
             primary: form >= .third ? optional { $0.text() } : nil
         )
     }

@@ -8,7 +8,7 @@ extension JobWriter {
     mutating func add(_ options: JobOptions) {
         add(options.delay)
         add(options.ttl)
-        add(options.attempts)
+        add(options.attemptLimit)
         add(options.backoff)
     }
 
@@ -26,7 +26,7 @@ extension JobWriter {
     private mutating func add(allOf choices: JobChoices) {
         add(optional: choices.delay) { $0.add($1) }
         add(optional: choices.ttl) { $0.add($1) }
-        add(optional: choices.attempts) { $0.add($1) }
+        add(optional: choices.attemptLimit) { $0.add($1) }
         add(optional: choices.backoff) { $0.add($1) }
     }
 
@@ -57,7 +57,7 @@ extension JobWriter {
         add(checksum: content.checksum)
     }
 
-    mutating func add(_ history: JobHistory) {
+    mutating func add(_ history: JobHistory, place: Instant? = nil) {
         add(optional: history.added) { $0.add($1) }
         add(optional: history.since) { $0.add($1) }
         add(optional: history.worker) { $0.add($1) }
@@ -71,26 +71,29 @@ extension JobWriter {
         // The third bit says that the place follows.
         add(
             (history.isGivenUp ? 1 : 0) + (history.isCancelled ? 2 : 0)
-                + (history.place == nil ? 0 : 4)
+                + (place == nil ? 0 : 4)
         )
-        if let place = history.place { add(place) }
+        if let place { add(place) }
     }
 
     mutating func add(_ job: Job) {
         // A member of 0.5.0 would give the record of settings to a worker.
-        add(firstPartOf: job, as: form == .first && job.settings != nil ? .done : job.state)
+        add(firstPartOf: job, as: form == .first && job.settings != nil ? .done : job.phase)
         if form >= .second { add(secondPartOf: job) }
     }
 
-    fileprivate mutating func add(firstPartOf job: Job, as state: Job.State) {
+    fileprivate mutating func add(firstPartOf job: Job, as phase: Job.Phase) {
         add(job.id)
         add(job.queue)
         add(job.options)
         add(job.primary)
-        add(state.rawValue)
-        add(job.due)
+        add(phase.rawValue)
+        switch job.state {
+        case .waiting(let time), .running(let time, _), .dead(let time): add(time)
+        case .done: add(Instant.origin)
+        }
         add(job.expiry)
-        add(job.attempts)
+        add(job.attempt)
         add(job.leases)
         add(job.term)
         add(job.version)
@@ -98,7 +101,8 @@ extension JobWriter {
     }
 
     fileprivate mutating func add(secondPartOf job: Job) {
-        add(job.history)
+        let place: Instant? = if case .running(_, let place) = job.state { place } else { nil }
+        add(job.history, place: place)
         add(job.settings)
     }
 
@@ -109,8 +113,8 @@ extension JobWriter {
     }
 
     mutating func add(_ position: JobPosition) {
-        add(position.due)
-        add(position.state.rawValue)
+        add(position.turn)
+        add(position.phase.rawValue)
         add(position.id)
     }
 }
@@ -120,7 +124,7 @@ extension JobReader {
         var options = JobOptions()
         options.delay = duration()
         options.ttl = duration()
-        options.attempts = count()
+        options.attemptLimit = count()
         options.backoff = duration()
         return options
     }
@@ -138,7 +142,7 @@ extension JobReader {
         var choices = JobChoices()
         choices.delay = optional { $0.duration() }
         choices.ttl = optional { $0.duration() }
-        choices.attempts = optional { $0.count() }
+        choices.attemptLimit = optional { $0.count() }
         choices.backoff = optional { $0.duration() }
         return choices
     }
@@ -168,7 +172,7 @@ extension JobReader {
         return content.isIntact ? content : fail(with: content)
     }
 
-    mutating func history() -> JobHistory {
+    mutating func history() -> (history: JobHistory, place: Instant?) {
         var history = JobHistory(
             added: optional { $0.time() },
             since: optional { $0.time() },
@@ -185,16 +189,20 @@ extension JobReader {
         let bits: Int = count(atMost: form == .second ? 1 : 7)
         history.isGivenUp = bits & 1 != 0
         history.isCancelled = bits & 2 != 0
-        history.place = bits & 4 != 0 ? time() : nil
-        return history
+        return (history, bits & 4 != 0 ? time() : nil)
     }
 
     mutating func job() -> Job {
         var job = Job(id(), in: text(), options(), by: text(), replicas: [], at: .origin)
-        job.state = state()
-        job.due = time()
+        job.state =
+            switch (phase(), time()) {
+            case (.waiting, let time): .waiting(due: time)
+            case (.running, let time): .running(until: time, place: nil)
+            case (.dead, let time): .dead(since: time)
+            case (.done, _): .done
+            }
         job.expiry = time()
-        job.attempts = count()
+        job.attempt = count()
         job.leases = count()
         job.term = UInt64(count())
         job.version = UInt64(count())
@@ -204,22 +212,24 @@ extension JobReader {
     }
 
     fileprivate mutating func readSecondPart(of job: inout Job) {
-        job.history = history()
+        let (history, place) = history()
+        job.history = history
+        if case .running(let end, _) = job.state { job.state = .running(until: end, place: place) }
         job.settings = storedSettings()
     }
 
-    private mutating func state() -> Job.State { Job.State(rawValue: count()) ?? fail(with: .done) }
+    private mutating func phase() -> Job.Phase { Job.Phase(rawValue: count()) ?? fail(with: .done) }
 
     mutating func token() -> LeaseToken { LeaseToken(job: id(), lease: count(), member: text()) }
 
-    mutating func position() -> JobPosition { JobPosition(due: time(), state: state(), id: id()) }
+    mutating func position() -> JobPosition { JobPosition(turn: time(), phase: phase(), id: id()) }
 }
 
 /// The column `record` of the journal's table `job`; format 6 ends after the copies.
 extension JobRecord {
     package var bytes: [UInt8] {
         var writer = JobWriter(capacity: 192)
-        writer.add(firstPartOf: job, as: job.state)
+        writer.add(firstPartOf: job, as: job.phase)
         writer.add(optional: endedAt) { $0.add($1) }
         writer.add(list: copies) { writer, copy in
             writer.add(copy.member)

@@ -25,7 +25,7 @@ struct Replica: Sendable {
     // MARK: Changing
 
     /// Whether this member needs the payload of a job with this value.
-    func mustKeep(_ job: Job) -> Bool { job.state != .done && job.replicas.contains(name) }
+    func mustKeep(_ job: Job) -> Bool { job.phase != .done && job.replicas.contains(name) }
 
     /// Gives the record a later value of its job, which every other copy must get.
     func replace(_ record: inout JobRecord, by job: Job, at now: Instant) {
@@ -36,7 +36,7 @@ struct Replica: Sendable {
         }
         record.job = job
         record.job.history.complete(from: former)
-        if job.state == .done {
+        if job.phase == .done {
             record.job.finish(at: job.history.since ?? now, isCancelled: job.history.isCancelled)
         }
         record.offerAgain()
@@ -149,7 +149,7 @@ struct Replica: Sendable {
 
     /// Whether a member that drains wants this one to tell the other replicas of a job's end.
     private func isHandedOver(_ job: Job, by member: String) -> Bool {
-        job.state == .done && members.members[member]?.holderState == .draining
+        job.phase == .done && members.members[member]?.holderState == .draining
             && members.holding.contains(name)
     }
 
@@ -256,7 +256,7 @@ struct Replica: Sendable {
 
     /// Whether a replica would run a finished job on its return, if this disk were gone by then.
     private func isOwedByDrainedDisk(_ record: JobRecord) -> Bool {
-        record.job.state == .done && members.members[name]?.holderState == .draining
+        record.job.phase == .done && members.members[name]?.holderState == .draining
             && record.copies.contains { $0.state != .current && !members.answers($0.member) }
     }
 

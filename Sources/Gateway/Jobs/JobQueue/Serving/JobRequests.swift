@@ -21,8 +21,8 @@ package struct JobRequests: Sendable {
         package let token: LeaseToken
         /// 1 for the first attempt.
         package let attempt: Int
-        /// See `JobOptions.attempts`.
-        package let attempts: Int
+        /// See `JobOptions.attemptLimit`.
+        package let attemptLimit: Int
         package let content: JobContent
         /// The time since the job was added; `nil` if a member of 0.5.0 has stored or leased it.
         package var age: Duration?
@@ -130,8 +130,8 @@ package struct JobRequests: Sendable {
                 leased.append(
                     Leased(
                         token: LeaseToken(job: job.id, lease: job.leases, member: replica.name),
-                        attempt: job.attempts,
-                        attempts: job.options.attempts,
+                        attempt: job.attempt,
+                        attemptLimit: job.options.attemptLimit,
                         content: content,
                         age: job.history.added.map { now - $0 },
                         duration: duration
@@ -145,13 +145,13 @@ package struct JobRequests: Sendable {
 
     /// False if a due job must pause after an expired lease, or becomes a dead letter.
     private func isReady(_ record: inout JobRecord, at now: Instant) -> Bool {
-        if record.job.state == .leased {
-            replica.change(&record, at: now) { $0.fail(at: $0.due, .expiry) }
+        if case .running(let end, _) = record.job.state {
+            replica.change(&record, at: now) { $0.fail(at: end, .expiry) }
         }
-        if record.job.state == .waiting, record.job.expiry <= now {
-            replica.change(&record, at: now) { $0.change(to: .dead, due: now) }
+        if record.job.phase == .waiting, record.job.expiry <= now {
+            replica.change(&record, at: now) { $0.change(to: .dead(since: now)) }
         }
-        return record.job.state == .waiting && record.job.due <= now
+        return if case .waiting(let due) = record.job.state { due <= now } else { false }
     }
 
     /// What a worker waits for that has got no job.
@@ -205,8 +205,8 @@ package struct JobRequests: Sendable {
         // This member may not have heard of the lease yet, and an acknowledgement may be repeated.
         let isOver =
             job.leases > token.lease
-            || job.leases == token.lease && (job.state == .waiting || job.state == .dead)
-        if job.state != .done {
+            || job.leases == token.lease && (job.phase == .waiting || job.phase == .dead)
+        if job.phase != .done {
             replica.change(&record, at: now) { $0.finish(at: now) }
             try table.save(record)
         }
@@ -230,7 +230,7 @@ package struct JobRequests: Sendable {
         in table: inout Table,
         at now: Instant
     ) throws(Table.Failure) -> Outcome {
-        try changeLease(token, in: &table, at: now) { $0.change(to: .leased, due: now + duration) }
+        try changeLease(token, in: &table, at: now) { $0.extendLease(to: now + duration) }
     }
 
     /// Ends a lease as failed; without a `delay`, the job pauses by its back-off.
@@ -264,7 +264,7 @@ package struct JobRequests: Sendable {
     ) throws(Table.Failure) -> Outcome {
         // Only the primary knows that the letter was not retried meanwhile.
         let outcome = try change(id, in: &table, at: now) { job in
-            guard job.state == .dead else { return false }
+            guard job.phase == .dead else { return false }
             if isDiscarded { job.finish(at: now, isCancelled: true) } else { job.revive(at: now) }
             return true
         }
@@ -278,7 +278,7 @@ package struct JobRequests: Sendable {
         _ body: (inout Job) -> Void
     ) throws(Table.Failure) -> Outcome {
         let outcome = try change(token.job, in: &table, at: now) { job in
-            guard job.state == .leased, job.leases == token.lease else { return false }
+            guard job.phase == .running, job.leases == token.lease else { return false }
             body(&job)
             return true
         }
@@ -295,7 +295,7 @@ package struct JobRequests: Sendable {
         _ body: (inout Job) -> Bool
     ) throws(Table.Failure) -> Outcome? {
         guard var record = try table.job(id) else { return nil }
-        guard record.job.state != .done else { return .outdated }
+        guard record.job.phase != .done else { return .outdated }
         guard replica.claim(&record, at: now) else {
             let former: JobRecord = record
             replica.doubtCopies(of: &record)

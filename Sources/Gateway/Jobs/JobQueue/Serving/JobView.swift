@@ -47,8 +47,8 @@ package struct JobPurge: Equatable, Sendable {
 extension Job {
     fileprivate func shownState(at now: Instant) -> JobView.State {
         switch state {
-        case .waiting: due <= now ? .waiting : .delayed
-        case .leased: due <= now ? .waiting : .running
+        case .waiting(let due): due <= now ? .waiting : .delayed
+        case .running(let end, _): end <= now ? .waiting : .running
         case .dead: .dead
         case .done: .done
         }
@@ -127,10 +127,10 @@ extension JobRequests {
         var range = JobRange()
         if states == [.waiting] { range.dueBy = now }
         if !states.contains(.waiting) {
-            range.after = JobPosition(due: now, state: .done, id: .max)
+            range.after = JobPosition(turn: now, phase: .done, id: .max)
         }
-        if states == [.running] { range.state = .leased }
-        if states == [.delayed] { range.state = .waiting }
+        if states == [.running] { range.phase = .running }
+        if states == [.delayed] { range.phase = .waiting }
         range.after = max(range.after, after ?? .first)
         return range
     }
@@ -147,14 +147,15 @@ extension JobRequests {
         for var record in try table.deadLetters(in: queue, after: page.after, limit: page.limit)
         where bytes < Self.leaseBytes {
             let job: Job = record.job.moved(from: now, to: .origin)
+            guard case .dead(let since) = job.state else { continue }
             let content = hasPayloads ? try table.checkedContent(of: &record) : JobContent([])
             let history: JobHistory = hasPayloads ? job.history : JobHistory()
             letters.append(
                 QueueReply.DeadLetter(
                     id: job.id,
-                    attempts: job.attempts,
-                    isExpired: job.attempts < job.options.attempts && !job.history.isGivenUp,
-                    age: max(.zero, Instant.origin - job.due),
+                    attempt: job.attempt,
+                    isExpired: job.attempt < job.options.attemptLimit && !job.history.isGivenUp,
+                    age: max(.zero, Instant.origin - since),
                     content: content,
                     history: history,
                     primary: job.primary
@@ -178,7 +179,7 @@ extension JobRequests {
         }
         let outcome: Outcome? = try change(id, in: &table, at: now) { job in
             switch (action, job.shownState(at: now)) {
-            case (.run, .delayed): job.change(to: .waiting, due: now)
+            case (.run, .delayed): job.change(to: .waiting(due: now))
             case (.free, .running): job.fail(at: now, delay: .zero, .freed)
             default: return false
             }
@@ -191,7 +192,7 @@ extension JobRequests {
     private func cancel<Table: JobTable>(_ id: Job.ID, in table: inout Table, at now: Instant)
         throws(Table.Failure) -> Outcome
     {
-        guard var record = try table.job(id), record.job.state != .done else { return .outdated }
+        guard var record = try table.job(id), record.job.phase != .done else { return .outdated }
         replica.change(&record, at: now) { $0.finish(at: now, isCancelled: true) }
         try table.save(record)
         return .changed

@@ -85,10 +85,10 @@ extension JobRequests {
             }
             guard !groups.isEmpty else { continue }
             let scheduled = groups.reduce(0) { $0 + $1.scheduled }
-            let (delayed, leased) = try table.notDue(in: queue, of: primary, at: now)
+            let (delayed, running) = try table.notDue(in: queue, of: primary, at: now)
             var part = QueueCount(queue: "")
             // The table does not tell the states of single groups.
-            part.running = min(leased, scheduled)
+            part.running = min(running, scheduled)
             part.delayed = min(delayed, scheduled - part.running)
             part.waiting = scheduled - part.running - part.delayed
             for group in groups {
@@ -99,8 +99,8 @@ extension JobRequests {
             }
             count.add(part)
             if primary != replica.name { count.standIns[primary] = part }
-            if let first = try table.due(in: queue, of: primary, by: now, limit: 1).first {
-                count.oldest = max(count.oldest ?? .zero, now - first.job.due)
+            if let turn = try table.due(in: queue, of: primary, by: now, limit: 1).first?.job.turn {
+                count.oldest = max(count.oldest ?? .zero, now - turn)
             }
         }
         count.damaged = table.tally.damaged.values.count { $0 == queue }

@@ -65,11 +65,11 @@ package struct JobRecord: Equatable, Sendable {
         remembersKey ? (job.history.since ?? endedAt).map { $0 + Self.keyMemory } : nil
     }
 
-    package var remembersKey: Bool { job.state == .done && job.id.hasKey }
+    package var remembersKey: Bool { job.phase == .done && job.id.hasKey }
 
     /// Whether a worker may get the job once it is due.
     package var isScheduled: Bool {
-        endedAt == nil && job.state != .dead && !isDamaged && job.settings == nil
+        endedAt == nil && job.phase != .dead && !isDamaged && job.settings == nil
     }
 
     /// Whether the member has a copy that this record can bring up to date.
@@ -102,27 +102,27 @@ package struct JobRecord: Equatable, Sendable {
 
 /// A place in the order in which the scheduled jobs of a queue come, on one member's clock.
 package struct JobPosition: Comparable, Sendable {
-    package static let first = JobPosition(due: Instant(nanoseconds: .min), state: .waiting, id: 0)
+    package static let first = JobPosition(turn: Instant(nanoseconds: .min), phase: .waiting, id: 0)
 
-    package let due: Instant
-    package let state: Job.State
+    package let turn: Instant
+    package let phase: Job.Phase
     package let id: Job.ID
 
     package static func < (one: JobPosition, other: JobPosition) -> Bool {
-        (one.due, one.state.rawValue, one.id) < (other.due, other.state.rawValue, other.id)
+        (one.turn, one.phase.rawValue, one.id) < (other.turn, other.phase.rawValue, other.id)
     }
 }
 
 extension Job {
-    package var position: JobPosition { JobPosition(due: due, state: state, id: id) }
+    package var position: JobPosition { JobPosition(turn: turn ?? expiry, phase: phase, id: id) }
 }
 
 /// A part of the scheduled jobs of a queue.
 package struct JobRange: Sendable {
     package var after: JobPosition = .first
     package var dueBy: Instant = .distantFuture
-    /// `nil` for waiting and leased jobs.
-    package var state: Job.State?
+    /// `nil` for waiting and running jobs.
+    package var phase: Job.Phase?
 
     package init() {}
 }
@@ -153,7 +153,7 @@ package protocol JobTable {
         -> Instant?
     /// Counts the scheduled jobs of a primary that are not due.
     func notDue(in queue: String, of primary: String, at now: Instant) throws(Failure)
-        -> (delayed: Int, leased: Int)
+        -> (delayed: Int, running: Int)
     /// The dead letters above an id, in the order of their ids.
     mutating func deadLetters(in queue: String, after id: Job.ID?, limit: Int) throws(Failure)
         -> [JobRecord]

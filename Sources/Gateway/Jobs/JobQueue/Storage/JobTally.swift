@@ -89,13 +89,13 @@ package struct JobTally: Sendable {
             changedQueues.insert(job.queue)
         }
         if let failure = job.history.failures.last, !failure.error.isEmpty, record.endedAt == nil,
-            job.isFailing || job.state == .dead,
+            job.isFailing || job.phase == .dead,
             errors[job.queue].map({ $0.time <= failure.time }) ?? true
         {
             errors[job.queue] = failure
         }
         let primary: String = former?.job.primary ?? job.primary
-        let isFinished: Bool = job.state == .done && former?.job.state != .done
+        let isFinished: Bool = job.phase == .done && former?.job.phase != .done
         if isFinished || primary != job.primary, record.isUnsent(to: primary) {
             overruled.insert(primary)
         }
@@ -166,7 +166,7 @@ extension [JobTally.Group] {
         }
         self[index].jobs += sign
         self[index].scheduled += record.isScheduled ? sign : 0
-        self[index].dead += job.state == .dead ? sign : 0
+        self[index].dead += job.phase == .dead ? sign : 0
         self[index].failing += job.isFailing ? sign : 0
         self[index].bytes += bytes
         if self[index].jobs == 0 { remove(at: index) }

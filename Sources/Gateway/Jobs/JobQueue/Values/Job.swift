@@ -10,26 +10,33 @@ package struct Job: Equatable, Sendable {
     /// `JobIDs` makes them, so that no restored disk uses one twice.
     package typealias ID = UInt128
 
-    package enum State: Int, Sendable {
-        /// May be leased from `due` on; can go to `leased`, `dead`, `done`.
-        case waiting
-        /// A worker has it until `due`; can go to `waiting`, `dead`, `done`.
-        case leased
-        /// Has been out of attempts or time since `due`; can go to `waiting`, `done`.
-        case dead
+    /// Its times are on the clock of the member that has this value; see `moved(from:to:)`.
+    package enum State: Equatable, Sendable {
+        /// Can go to `running`, `dead`, `done`. Before it is due, the API calls the job delayed.
+        case waiting(due: Instant)
+        /// A worker has it; can go to `waiting`, `dead`, `done`.
+        ///
+        /// If it is given back, it is due at `place` again. Members of 0.6.0 do not keep that.
+        case running(until: Instant, place: Instant?)
+        /// Is out of attempts or time; can go to `waiting`, `done`.
+        case dead(since: Instant)
         /// Was acknowledged, cancelled or discarded.
         case done
+    }
+
+    /// A state without its times; the numbers are stored and sent.
+    package enum Phase: Int, Sendable {
+        case waiting, running, dead, done
     }
 
     package let id: ID
     package let queue: String
     package let options: JobOptions
-    package var state: State = .waiting
-    /// In the time of the member that has this value; see `moved(from:to:)`.
-    package var due: Instant
+    package var state: State
+    /// From then on, the job becomes a dead letter instead of being leased.
     package var expiry: Instant
-    /// The leases since the job was added, or retried as a dead letter.
-    package var attempts: Int = 0
+    /// The number of the latest lease since the job was added, or retried as a dead letter.
+    package var attempt: Int = 0
     /// All its leases; a `LeaseToken` names one of them.
     package var leases: Int = 0
     package var primary: String
@@ -54,13 +61,30 @@ package struct Job: Equatable, Sendable {
         self.queue = queue
         self.options = options
         self.primary = primary
-        due = now + options.delay
-        expiry = due + options.ttl
+        state = .waiting(due: now + options.delay)
+        expiry = now + options.delay + options.ttl
         self.replicas = replicas
     }
 
+    package var phase: Phase {
+        switch state {
+        case .waiting: .waiting
+        case .running: .running
+        case .dead: .dead
+        case .done: .done
+        }
+    }
+
+    /// When a worker may get the job next: when it is due, or its lease runs out.
+    package var turn: Instant? {
+        switch state {
+        case .waiting(let time), .running(let time, _): time
+        case .dead, .done: nil
+        }
+    }
+
     /// Whether three attempts have failed; at the default back-off, that takes 15 to 30 s.
-    var isFailing: Bool { state == .waiting && attempts >= 3 || state == .leased && attempts > 3 }
+    var isFailing: Bool { phase == .waiting && attempt >= 3 || phase == .running && attempt > 3 }
 
     private var revision: UInt64 { settings?.revision ?? 0 }
 
@@ -70,9 +94,9 @@ package struct Job: Equatable, Sendable {
     /// at dropping each other's replicas, until no copy is left.
     package func supersedes(_ other: Job) -> Bool {
         if revision != other.revision { return revision > other.revision }
-        if state == .done || other.state == .done { return other.state != .done }
-        let own = (term, primary, version, state.rawValue, leases)
-        let theirs = (other.term, other.primary, other.version, other.state.rawValue, other.leases)
+        if phase == .done || other.phase == .done { return other.phase != .done }
+        let own = (term, primary, version, phase.rawValue, leases)
+        let theirs = (other.term, other.primary, other.version, other.phase.rawValue, other.leases)
         // A primary whose disk was set back gives one version to two values.
         return own == theirs ? other.replicas.lexicographicallyPrecedes(replicas) : own > theirs
     }
@@ -80,9 +104,17 @@ package struct Job: Equatable, Sendable {
     /// The job with its times on another clock, so that only durations cross the wire.
     package func moved(from now: Instant, to other: Instant) -> Job {
         var job = self
-        job.due = other + (due - now)
-        job.expiry = other + (expiry - now)
-        job.history.move(by: other - now)
+        let shift: Duration = other - now
+        job.state =
+            switch state {
+            case .waiting(let due): .waiting(due: due + shift)
+            case .running(let end, let place):
+                .running(until: end + shift, place: place.map { $0 + shift })
+            case .dead(let time): .dead(since: time + shift)
+            case .done: .done
+            }
+        job.expiry += shift
+        job.history.move(by: shift)
         return job
     }
 
@@ -96,38 +128,41 @@ package struct Job: Equatable, Sendable {
     mutating func lease(for duration: Duration, to worker: String, at now: Instant) {
         history.since = now
         history.worker = worker
-        history.place = due
-        attempts += 1
+        attempt += 1
         leases += 1
-        change(to: .leased, due: now + duration)
+        change(to: .running(until: now + duration, place: turn))
+    }
+
+    mutating func extendLease(to end: Instant) {
+        if case .running(_, let place) = state { change(to: .running(until: end, place: place)) }
     }
 
     /// Ends a lease that has failed at `time`; without a `delay`, the job pauses by its back-off.
     mutating func fail(at time: Instant, delay: Duration? = nil, _ report: FailureReport) {
-        history.noteFailure(report, of: attempts, at: time)
-        guard attempts < options.attempts, !report.isFinal else {
-            return change(to: .dead, due: time)
+        history.noteFailure(report, of: attempt, at: time)
+        guard attempt < options.attemptLimit, !report.isFinal else {
+            return change(to: .dead(since: time))
         }
-        change(to: .waiting, due: time + (delay ?? options.pause(after: attempts, of: id)))
+        change(to: .waiting(due: time + (delay ?? options.pause(after: attempt, of: id))))
     }
 
     /// Ends a lease as if it had not been given.
     mutating func giveBack(at now: Instant) {
-        attempts = max(0, attempts - 1)
-        change(to: .waiting, due: history.place.take() ?? now)
+        guard case .running(_, let place) = state else { return }
+        attempt = max(0, attempt - 1)
+        change(to: .waiting(due: place ?? now))
     }
 
     /// Gives a dead letter all its attempts and its time again.
     mutating func revive(at now: Instant) {
-        attempts = 0
+        attempt = 0
         history.isGivenUp = false
         expiry = now + options.ttl
-        change(to: .waiting, due: now)
+        change(to: .waiting(due: now))
     }
 
-    mutating func change(to state: State, due: Instant) {
+    mutating func change(to state: State) {
         self.state = state
-        self.due = due
         version += 1
     }
 
@@ -151,7 +186,7 @@ package struct JobOptions: Equatable, Sendable {
     /// The time after the delay from which the job becomes a dead letter instead of being leased.
     package var ttl: Duration = .seconds(168 * 3_600)
     /// With the default back-off, these attempts take more than a day.
-    package var attempts: Int = 60
+    package var attemptLimit: Int = 60
     /// The longest pause after the first attempt; it doubles with each further one.
     package var backoff: Duration = .seconds(10)
 
@@ -159,10 +194,10 @@ package struct JobOptions: Equatable, Sendable {
 
     /// Between half of the longest pause and all of it, so that jobs which have failed together do
     /// not return together.
-    package func pause(after attempts: Int, of id: Job.ID) -> Duration {
-        let doubled = min(backoff, Self.longestPause) * (1 << min(max(0, attempts - 1), 22))
+    package func pause(after attempt: Int, of id: Job.ID) -> Duration {
+        let doubled = min(backoff, Self.longestPause) * (1 << min(max(0, attempt - 1), 22))
         let half = max(backoff, min(doubled, Self.longestPause)) / 2
-        var jitter = SplitMix64(seed: UInt64(truncatingIfNeeded: id ^ id >> 64) &+ UInt64(attempts))
+        var jitter = SplitMix64(seed: UInt64(truncatingIfNeeded: id ^ id >> 64) &+ UInt64(attempt))
         return half + jitter.part(of: half)
     }
 }

@@ -24,17 +24,14 @@ package struct JobHistory: Equatable, Sendable {
     package var failures: [Failure] = []
     /// Whether a worker has made the job a dead letter.
     package var isGivenUp: Bool = false
-    /// Whether an operator has ended the job; members of 0.6.0 keep neither this nor `place`.
+    /// Whether an operator has ended the job; members of 0.6.0 do not keep this.
     package var isCancelled: Bool = false
-    /// During a lease, when the job was due; it returns there if it is given back.
-    var place: Instant?
 
     var errorBytes: Int { failures.reduce(0) { $0 + $1.error.utf8.count } }
 
     mutating func move(by time: Duration) {
         added = added.map { $0 + time }
         since = since.map { $0 + time }
-        place = place.map { $0 + time }
         for index in failures.indices { failures[index].time += time }
     }
 
@@ -42,7 +39,6 @@ package struct JobHistory: Equatable, Sendable {
         let failure = Failure(attempt: attempt, time: time, worker: worker, error: report.error)
         failures = failures.suffix(Self.failureLimit - 1) + [failure]
         isGivenUp = report.isFinal
-        place = nil
     }
 
     /// Takes from the `former` value what a member of 0.5.0 has dropped, or a call has shifted.

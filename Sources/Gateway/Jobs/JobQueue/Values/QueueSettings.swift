@@ -4,7 +4,7 @@
 package struct JobChoices: Equatable, Sendable {
     package var delay: Duration?
     package var ttl: Duration?
-    package var attempts: Int?
+    package var attemptLimit: Int?
     package var backoff: Duration?
 
     package init() {}
@@ -13,7 +13,7 @@ package struct JobChoices: Equatable, Sendable {
     package init(_ options: JobOptions) {
         delay = options.delay
         ttl = options.ttl
-        attempts = options.attempts
+        attemptLimit = options.attemptLimit
         backoff = options.backoff
     }
 
@@ -22,7 +22,7 @@ package struct JobChoices: Equatable, Sendable {
         var choices: JobChoices = self
         choices.delay = delay ?? defaults?.delay
         choices.ttl = ttl ?? defaults?.ttl
-        choices.attempts = attempts ?? defaults?.attempts
+        choices.attemptLimit = attemptLimit ?? defaults?.attemptLimit
         choices.backoff = backoff ?? defaults?.backoff
         return choices
     }
@@ -32,7 +32,7 @@ package struct JobChoices: Equatable, Sendable {
         var options = JobOptions()
         options.delay = delay ?? options.delay
         options.ttl = ttl ?? options.ttl
-        options.attempts = attempts ?? options.attempts
+        options.attemptLimit = attemptLimit ?? options.attemptLimit
         options.backoff = backoff ?? options.backoff
         return options
     }
@@ -110,7 +110,7 @@ package struct SettingsChange: Equatable, Sendable {
             case .lease: next.lease = values.lease
             case .delay: next.defaults.delay = values.defaults.delay
             case .ttl: next.defaults.ttl = values.defaults.ttl
-            case .attempts: next.defaults.attempts = values.defaults.attempts
+            case .attempts: next.defaults.attemptLimit = values.defaults.attemptLimit
             case .backoff: next.defaults.backoff = values.defaults.backoff
             case .sqsWait: next.sqsWait = values.sqsWait
             case .maxWait: next.maxWait = values.maxWait

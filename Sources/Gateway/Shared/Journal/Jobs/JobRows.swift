@@ -99,9 +99,9 @@ package struct JobRows: JobTable {
             "due IS NOT NULL AND (due, state, id) > (?, ?, ?) AND due <= ? "
                 + "AND state BETWEEN ? AND ? ORDER BY due, state, id LIMIT ?",
             [
-                .name(queue), .name(primary), .instant(after.due), .count(after.state.rawValue),
-                .id(after.id), .instant(range.dueBy), .count((range.state ?? .waiting).rawValue),
-                .count((range.state ?? .leased).rawValue), .count(limit),
+                .name(queue), .name(primary), .instant(after.turn), .count(after.phase.rawValue),
+                .id(after.id), .instant(range.dueBy), .count((range.phase ?? .waiting).rawValue),
+                .count((range.phase ?? .running).rawValue), .count(limit),
             ]
         )
     }
@@ -129,7 +129,7 @@ package struct JobRows: JobTable {
     }
 
     package func notDue(in queue: String, of primary: String, at now: Instant) throws(Failure)
-        -> (delayed: Int, leased: Int)
+        -> (delayed: Int, running: Int)
     {
         try values(
             "SELECT count(*), ifnull(sum(state = 1), 0) FROM job "
