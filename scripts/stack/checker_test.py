@@ -272,13 +272,20 @@ class DiskTests(unittest.TestCase):
                 writer.executescript("""
                     PRAGMA journal_mode = WAL;
                     CREATE TABLE state AS SELECT 2 AS time;
-                    CREATE TABLE job (id, queue, state, due, payload);
-                    INSERT INTO job VALUES (x'0a', 'q', 0, 2000000, '{"item":"tea"}'),
-                        (x'0b', 'q', 0, 3000000, '{"item":"cup"}'), (x'0c', 'q', 3, NULL, NULL);
+                    CREATE TABLE job (id, queue, state, due, payload, payload_number, jobs,
+                        bundle_offset, bundle_jobs);
+                    CREATE TABLE job_payload AS SELECT 7 AS number, CAST(
+                        zeroblob(16) || x'000000200000000e' || zeroblob(8) || '{"item":"cup"}'
+                        AS BLOB) AS payload;
+                    INSERT INTO job VALUES (x'0a', 'q', 0, 2000000, '{"item":"tea"}', 0, 1, 0, 0),
+                        (x'0b', 'q', 0, 3000000, NULL, 7, 1, 1, 2),
+                        (x'0100000c', 'q', 3, NULL, NULL, NULL, 2, 0, 0);
                     BEGIN; DELETE FROM job;""")
                 self.assertEqual(read_jobs(path), [
-                    Job("0a", "q", State.WAITING, True, "tea"),
-                    Job("0b", "q", State.WAITING, False, "cup"), Job("0c", "q", State.DONE)])
+                    Job("a".zfill(32), "q", State.WAITING, True, "tea"),
+                    Job("b".zfill(32), "q", State.WAITING, False, "cup"),
+                    Job("c".zfill(32), "q", State.DONE),
+                    Job("100000c".zfill(32), "q", State.DONE)])
 
 
 if __name__ == "__main__":

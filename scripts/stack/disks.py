@@ -5,9 +5,10 @@ import contextlib
 import enum
 import json
 import sqlite3
+import struct
 import tempfile
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -57,15 +58,29 @@ def read_jobs(journal: Path) -> list[Job]:
         with contextlib.closing(sqlite3.connect(Path(folder, "copy"))) as copy:
             try:
                 copy.execute("PRAGMA synchronous = OFF")
+                copy.row_factory = sqlite3.Row
                 rows = copy.execute("""
-                    SELECT lower(hex(id)), CAST(queue AS TEXT), state,
-                        due <= (SELECT time FROM state) * 1000000, payload FROM job
-                    WHERE CAST(queue AS TEXT) NOT GLOB ?""", [f"{PULSE}*"]).fetchall()
+                    SELECT job.*, CAST(queue AS TEXT) AS name, apart.payload AS bundle,
+                        due <= (SELECT time FROM state) * 1000000 AS is_due
+                    FROM job LEFT JOIN job_payload AS apart ON number = payload_number
+                    WHERE name NOT GLOB ?""", [f"{PULSE}*"]).fetchall()
             except sqlite3.DatabaseError as error:
                 raise Unreadable(f"{journal}: {error}") from None
-    return [Job(number, queue, State(state), bool(is_due),
-                json.loads(order)["item"] if order else "")
-            for number, queue, state, is_due, order in rows]
+    return [job for row in rows for job in jobs_of(dict(row))]
+
+
+def jobs_of(row: dict) -> Iterator[Job]:
+    """A row has the last id of a series; those of earlier releases have one job."""
+    count = row.get("jobs", 1)
+    for offset in range(count):
+        order = row["payload"]
+        if row.get("bundle_jobs"):
+            entry = 16 * (row["bundle_offset"] + offset)
+            start, length = struct.unpack_from(">II", row["bundle"], entry)
+            order = row["bundle"][start:start + length]
+        number = int.from_bytes(row["id"], "big") - ((count - 1 - offset) << 24)
+        yield Job(f"{number:032x}", row["name"], State(row["state"]), bool(row["is_due"]),
+                  json.loads(order)["item"] if order else "")
 
 
 def is_running(copies: dict[str, Job]) -> bool:

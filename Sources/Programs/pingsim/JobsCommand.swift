@@ -10,7 +10,8 @@ struct JobsCommand: AsyncParsableCommand {
         abstract: "Disturb the holders of job queues, and check that no job is lost.",
         discussion: """
             A third of the seeds has planned changes, and may repeat no job. A third has many \
-            faults at once. The rest has one sick member, and may not pause for 10 s.
+            faults at once. The rest has one sick member, and may not pause for 10 s. Each seed \
+            runs with series of jobs and with single records, which no client may tell apart.
             """
     )
 

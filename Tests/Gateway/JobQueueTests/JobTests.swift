@@ -21,7 +21,7 @@ import Testing
     private func add(_ id: Job.ID, _ change: (inout JobOptions) -> Void = { _ in }) -> Bool {
         var options = JobOptions()
         change(&options)
-        return requests.add(JobContent([1]), as: id, to: "q", options, in: &table, at: now)
+        return requests.add([JobContent([1])], from: id, to: "q", options, in: &table, at: now) == 1
     }
 
     private func lease(after seconds: Int = 0) -> JobRequests.Leased? {
@@ -63,12 +63,12 @@ import Testing
         let token = try #require(lease()).token
         for _ in 0..<5 {
             #expect(lease(after: 29) == nil)
-            #expect(requests.extend(token, by: .seconds(30), in: &table, at: now) == .changed)
+            #expect(requests.extend([token], by: .seconds(30), in: &table, at: now) == [.changed])
         }
-        #expect(requests.release(token, delay: nil, in: &table, at: now) == .changed)
+        #expect(requests.release([token], delay: nil, in: &table, at: now) == [.changed])
         #expect(lease(after: 4) == nil)
         #expect(lease(after: 6)?.attempt == 2)
-        #expect(requests.release(token, delay: nil, in: &table, at: now) == .outdated)
+        #expect(requests.release([token], delay: nil, in: &table, at: now) == [.outdated])
     }
 
     @Test func `a job keeps its last three errors, each cut at the end of a character`() throws {
@@ -76,7 +76,7 @@ import Testing
         for error in ["first", "second", String(repeating: "€", count: 400)] {
             let token = try #require(lease()).token
             _ = requests.release(
-                token,
+                [token],
                 delay: nil,
                 FailureReport(error: error),
                 in: &table,
@@ -110,7 +110,7 @@ import Testing
         add(1)
         let token = try #require(lease()).token
         #expect(lease(after: 31) == nil)
-        requests.acknowledge(token, in: "q", &table, at: now)
+        requests.acknowledge([token], in: "q", &table, at: now)
         #expect(!add(1) && lease(after: 20) == nil && table.payload(1) == nil)
     }
 
@@ -121,7 +121,12 @@ import Testing
         #expect(lease(after: 60) == nil && lease() == nil)
         #expect(table.all.values.map(\.job.phase) == [.dead, .dead])
         for (id, isDiscarded): (Job.ID, Bool) in [(1, true), (2, false)] {
-            let outcome = requests.endDeadLetter(id, isDiscarded: isDiscarded, in: &table, at: now)
+            let outcome = requests.steer(
+                id,
+                by: .endDead([], isDiscarded: isDiscarded),
+                in: &table,
+                at: now
+            )
             #expect(outcome == .changed)
         }
         #expect(lease()?.token.job == 2 && lease() == nil)

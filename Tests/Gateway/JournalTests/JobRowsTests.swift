@@ -21,23 +21,38 @@ extension JobStore {
     }
 }
 
+extension JournalStore {
+    fileprivate func count(_ rows: String, of sum: String = "count(*)") async throws -> Int {
+        try await perform(
+            .reading { journal throws(StorageFailure) in
+                try journal.connection.row("SELECT ifnull(\(sum), 0) FROM \(rows)")?.count(0) ?? 0
+            }
+        )
+    }
+}
+
 /// The jobs in SQLite, beside the table that the simulation uses.
 @Suite(.scoped) struct JobRowsTests {
-    private typealias Change = (record: JobRecord, content: JobContent?)
+    private typealias Change = (record: JobRecord, contents: [JobContent]?)
+
+    private static let used = "SELECT payload_number FROM job WHERE payload_number IS NOT NULL"
+    private static let ids = JobSeries(5, count: 40)
 
     /// The answers of a table to all queries.
     private struct Answers: Equatable {
         var records: [[JobRecord]] = []
-        var payloads: [JobContent?] = []
+        var payloads: [[JobContent?]] = []
         var times: [Instant?] = []
         var counts: [Int] = []
         var sums: [[String: Int]] = []
 
         init<Table: JobTable>(of table: inout Table, at now: Instant) throws(Table.Failure) {
-            records = [
-                try table.records(after: nil, limit: 99), try table.records(after: 7, limit: 5),
-            ]
-            for id: Job.ID in 0..<30 { payloads.append(try table.content(id)) }
+            let all = try table.records(after: nil, limit: 999).flatMap(\.singles)
+            records = [all.sorted { $0.job.id < $1.job.id }]
+            for record in records[0] {
+                payloads.append(try table.contents(record.ids).filter { $0 != nil })
+            }
+            for id in ids.ids { records.append(try table.record(JobSeries(id)).map { [$0] } ?? []) }
             for (queue, member) in [("p", "a"), ("p", "b"), ("q", "a"), ("q", "b")] {
                 records.append(try table.due(in: queue, of: member, by: now, limit: 3))
                 var range = JobRange()
@@ -48,14 +63,17 @@ extension JobStore {
                     range.phase = phase
                 }
                 records.append(try table.scheduled(in: queue, of: member, range, limit: 9))
-                records.append(try table.deadLetters(in: queue, after: 3, limit: 3))
+                records.append(try table.deadLetters(in: queue, after: ids[3], limit: 3))
                 records.append(
-                    try table.unsent(to: member, limit: 99).sorted { $0.job.id < $1.job.id }
+                    try table.unsent(to: member, limit: 999).flatMap(\.singles).sorted {
+                        $0.job.id < $1.job.id
+                    }
                 )
                 times.append(try table.nextDue(in: queue, of: member, after: now))
                 let (delayed, running) = try table.notDue(in: queue, of: member, at: now)
                 counts += [delayed, running, table.tally.bytes]
             }
+            records = records.map { $0.flatMap(\.singles) }
             sums = [table.tally.primaries, table.tally.unsent]
         }
     }
@@ -68,11 +86,15 @@ extension JobStore {
 
     private static func change(_ chance: inout SplitMix64) -> Change {
         func one<Value>(of values: Value...) -> Value { values[chance.index(below: values.count)] }
+        let first = chance.index(below: ids.count)
+        // A made-up token of another queue leaves a tombstone amid the others.
+        let isForeign = chance.index(below: 10) == 0
         var record = record(
-            Job.ID(chance.index(below: 30)),
+            ids[first] + (isForeign ? 1 : 0),
             in: one(of: "p", "q"),
             by: one(of: "a", "b")
         )
+        record.job.count = min(ids.count - first, one(of: 1, 1, 2, 5, 20))
         let time = Instant.origin + chance.part(of: .seconds(200)) - .seconds(50)
         record.job.state =
             one(
@@ -81,18 +103,23 @@ extension JobStore {
                 .dead(since: time),
                 .done
             )
-        if record.job.state == .done || one(of: false, false, true) {
+        if isForeign || record.job.state == .done || one(of: false, false, true) {
             record.endedAt = time
         }
         record.copies = [
             JobRecord.Copy(of: "b", one(of: .lacking, .behind, .current), ownRun: one(of: nil, 4))
         ]
-        record.isDamaged = record.endedAt == nil && one(of: false, false, true)
-        let payload = [UInt8](repeating: UInt8(record.job.id), count: chance.index(below: 1_000))
-        return (record, JobContent(payload, attributes: one(of: [:], ["name": "välue"])))
+        record.isDamaged = record.endedAt == nil && record.job.count == 1 && one(of: false, true)
+        let contents = (first..<first + record.job.count).map { offset in
+            JobContent(
+                [UInt8](repeating: UInt8(offset), count: chance.index(below: 1_000)),
+                attributes: one(of: [:], ["name": "välue"])
+            )
+        }
+        return (record, contents)
     }
 
-    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(arguments: 1...6 as ClosedRange<UInt64>)
     func `the rows answer as the simulation's table does, also after failures and restarts`(
         seed: UInt64
     ) async throws {
@@ -114,8 +141,10 @@ extension JobStore {
                     let now = Instant.origin + chance.part(of: .seconds(100))
                     let fails = chance.index(below: 4) == 0
                     let result: Void? = try? await store.change { rows throws(JobRows.Failure) in
-                        for (record, content) in changes { try rows.save(record, content: content) }
-                        try rows.removeTombstones(by: now, limit: 99)
+                        for (record, contents) in changes {
+                            try rows.save(record, contents: contents)
+                        }
+                        try rows.removeTombstones(by: now, limit: 999)
                         if writesAll { try rows.writeAll() }
                         if fails {
                             throw JobRows.Failure(cause: StorageFailure(code: 13, words: ""))
@@ -123,8 +152,8 @@ extension JobStore {
                     }
                     #expect((result == nil) == fails)
                     if !fails {
-                        for (record, content) in changes { model.save(record, content: content) }
-                        model.removeTombstones(by: now, limit: 99)
+                        for (record, contents) in changes { model.save(record, contents: contents) }
+                        model.removeTombstones(by: now, limit: 999)
                     }
                     let answers = try await store.change { rows throws(JobRows.Failure) in
                         try Answers(of: &rows, at: now)
@@ -136,6 +165,9 @@ extension JobStore {
                     return try rows.nextRemoval()
                 }
                 #expect(review ?? .distantFuture <= model.nextRemoval() ?? .distantFuture)
+                #expect(
+                    try await journal.count("job_payload WHERE number NOT IN (\(Self.used))") == 0
+                )
             }
         }
     }
@@ -147,7 +179,7 @@ extension JobStore {
             for id in ids {
                 var record = record(id)
                 record.copies = [JobRecord.Copy(of: "b", .lacking, ownRun: ownRun)]
-                try rows.save(record, content: JobContent([1]))
+                try rows.save(record, contents: [JobContent([1])])
             }
         }
     }
@@ -166,7 +198,7 @@ extension JobStore {
                     let records = try rows.unsent(to: "b", limit: 1_000)
                     for var record in records {
                         record.copies[0].state = .current
-                        try rows.save(record, content: nil)
+                        try rows.save(record, contents: nil)
                     }
                     return records.map(\.job.id)
                 }
@@ -189,7 +221,7 @@ extension JobStore {
                     record.copies = [
                         JobRecord.Copy(of: "b", number < 2 ? .behind : .current, ownRun: 1)
                     ]
-                    try rows.save(record, content: nil)
+                    try rows.save(record, contents: nil)
                 }
                 rows.keyLimit = 4
                 for _ in 0..<3 { try rows.removeTombstones(by: .origin + .seconds(600), limit: 9) }
@@ -220,9 +252,7 @@ extension JobStore {
                             at: now
                         )
                         #expect(jobs.count == 5)
-                        for job in jobs {
-                            try requests.acknowledge(job.token, in: "q", &rows, at: now)
-                        }
+                        try requests.acknowledge(jobs.map(\.token), in: "q", &rows, at: now)
                         _ = try rows.nextDue(in: "q", of: "a", after: now)
                         _ = try rows.notDue(in: "q", of: "a", at: now)
                         _ = try rows.deadLetters(in: "q", after: nil, limit: 9)
@@ -232,6 +262,83 @@ extension JobStore {
                 steps.append(count)
             }
             #expect(steps[1] < 2 * steps[0], "\(steps)")
+        }
+    }
+
+    private static let alone = JobExchange(
+        name: "a",
+        run: 1,
+        members: ["a": QueueMember(.holding, run: 1)],
+        at: .origin
+    ).requests
+
+    private static func add(_ count: Int, to store: JobStore) async throws -> [JobContent] {
+        let contents = (0..<count).map { JobContent([UInt8](repeating: UInt8($0), count: 100)) }
+        try await store.change { rows throws(JobRows.Failure) in
+            try alone.add(contents, from: 0, to: "q", JobOptions(), in: &rows, at: .origin)
+        }
+        return contents
+    }
+
+    private static func lease(_ limit: Int, from rows: inout JobRows) throws(JobRows.Failure)
+        -> [JobRequests.Leased]
+    {
+        try alone.lease(from: "q", limit: limit, for: .seconds(9), to: "w", in: &rows, at: .origin)
+    }
+
+    @Test(arguments: [1, 7, 200])
+    func `dead letters keep no payload of their neighbours`(limit: Int) async throws {
+        try await Folder().once { journal in
+            let store = JobStore(journal)
+            let contents = try await Self.add(200, to: store)
+            #expect(try await journal.count("job") == 1)
+            let letters = try await store.change { rows throws(JobRows.Failure) in
+                while case let tokens = try Self.lease(limit, from: &rows).map(\.token),
+                    !tokens.isEmpty
+                {
+                    let failed = tokens.filter { ($0.job >> 24) % 10 == 3 }
+                    let report = FailureReport(isFinal: true)
+                    _ = try Self.alone.release(failed, delay: nil, report, in: &rows, at: .origin)
+                    let done = tokens.filter { !failed.contains($0) }
+                    try Self.alone.acknowledge(done, in: "q", &rows, at: .origin)
+                }
+                var letters: [JobContent?] = []
+                for record in try rows.deadLetters(in: "q", after: nil, limit: 99) {
+                    letters += try rows.contents(record.ids)
+                }
+                return letters
+            }
+            #expect(letters == stride(from: 3, to: 200, by: 10).map { contents[$0] })
+            #expect(try await journal.count("job_payload") == 0)
+            #expect(try await journal.count("job", of: "sum(length(payload))") == 20 * 100)
+        }
+    }
+
+    /// The bytes are in the start, the two lengths and the checksum of an entry, and in a payload.
+    @Test(arguments: [32, 35, 36, 39, 43, 47, 80 + 250])
+    func `a flipped bit in a bundle costs one job`(offset: Int) async throws {
+        try await Folder().once { journal in
+            let store = JobStore(journal)
+            var contents = try await Self.add(5, to: store)
+            try await journal.perform(
+                .writing { journal throws(StorageFailure) in
+                    let connection = journal.connection
+                    var bytes =
+                        try connection.row("SELECT payload FROM job_payload")?.bytes(0) ?? []
+                    bytes[offset] ^= 0x10
+                    try connection.run("UPDATE job_payload SET payload = ?", [.bytes(bytes)])
+                }
+            )
+            let (leased, bytes) = try await store.change { rows throws(JobRows.Failure) in
+                let leased = try Self.lease(5, from: &rows)
+                let all = JobSeries(0, count: 5).ids.map {
+                    LeaseToken(job: $0, lease: 1, member: "a")
+                }
+                try Self.alone.acknowledge(all, in: "q", &rows, at: .origin)
+                return (leased, rows.tally.bytes)
+            }
+            contents.remove(at: 2)
+            #expect(leased.map(\.content) == contents && bytes == 0)
         }
     }
 }

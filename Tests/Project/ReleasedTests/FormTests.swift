@@ -223,7 +223,7 @@ import Testing
                 limitBytes: 10
             ),
         ]
-        let entries = [JobSyncCall.Entry(job: job, content: content)]
+        let entries = [JobSyncCall.Entry(job: job, contents: [content])]
         let call = JobSyncCall(
             run: 1,
             calleeRun: 2,
@@ -233,7 +233,7 @@ import Testing
         )
         let reply = JobSyncReply(
             run: 2,
-            answers: [.stored, .lacking, .newer(job)],
+            answers: [.stored(1), .lacking(1), .newer(job)],
             isFull: true,
             form: .first
         )

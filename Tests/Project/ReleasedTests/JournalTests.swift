@@ -9,7 +9,7 @@ import Testing
 ///
 /// `Tests/Released/README.md` says what is in it, and how a further format is recorded.
 @Suite(.scoped) struct JournalTests {
-    static let formats = (1...8).map { "journal-v\($0)" }
+    static let formats = (1...9).map { "journal-v\($0)" }
     /// Of format 3, as 0.3.0 wrote it.
     private static let batches: String = "journal-v3-batches"
     private static let durable = 1...3
@@ -70,6 +70,21 @@ import Testing
                 .decoded()
             #expect(job.state == "done" && job.cancelled == isCancelled)
         }
+        try node.stop()
+    }
+
+    @Test func `a journal of format 9 has each job of a series that was cut`() throws {
+        let node = try NodeProcess("one", ["--data-dir", ReleasedJournal("journal-v9").path])
+        try eventually("the member two to count as dead") {
+            try node.ask("GET /queues").status == 200
+        }
+        for (state, numbers) in [("running", [5, 6, 8, 9, 10]), ("waiting", Array(11...40))] {
+            let page: JobPageBody = try node.ask("GET /queues/s/jobs?state=\(state)&limit=100")
+                .decoded()
+            #expect(page.jobs.map(\.text) == numbers.map { "job \($0)" })
+        }
+        let dead: DeadJobsBody = try node.ask("GET /queues/s/dead").decoded()
+        #expect(dead.jobs.map(\.text) == ["job 7"])
         try node.stop()
     }
 

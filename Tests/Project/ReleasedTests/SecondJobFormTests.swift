@@ -112,7 +112,7 @@ import Testing
         let call = JobSyncCall(
             run: 1,
             calleeRun: 2,
-            entries: [.init(job: job, content: content)],
+            entries: [.init(job: job, contents: [content])],
             primaries: ["one": 3],
             peerState: state,
             questions: [.init(queue: "q", key: 7)],
@@ -120,7 +120,7 @@ import Testing
         )
         let reply = JobSyncReply(
             run: 2,
-            answers: [.stored, .lacking, .newer(ofSettings)],
+            answers: [.stored(1), .lacking(1), .newer(ofSettings)],
             peerState: state,
             knowledge: [.init(settings: stored, jobsOfKey: 6)],
             form: .second

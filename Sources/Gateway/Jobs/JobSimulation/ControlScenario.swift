@@ -136,12 +136,13 @@ package struct ControlScenario {
     // MARK: Senders and workers
 
     private mutating func add(_ count: Int, delayedUpTo seconds: Int) {
-        let ids: [Job.ID] = (1...count).map { Job.ID(sent.count + $0) }
+        let ids: [Job.ID] = (1...count).map { JobSeries(0)[sent.count + $0] }
         var jobs: [NewJob] = []
+        var choices = JobChoices()
+        choices.backoff = .zero
         for id in ids {
-            var choices = JobChoices()
-            choices.delay = .seconds(below(seconds))
-            choices.backoff = .zero
+            // Neighbours with the same delay form a series.
+            if jobs.isEmpty || below(2) == 0 { choices.delay = .seconds(below(seconds)) }
             jobs.append(NewJob(id: id, choices, JobContent([])))
             sent[id] = cluster.now
         }
@@ -253,8 +254,7 @@ package struct ControlScenario {
             }
         }
         let stored: Set<Job.ID> = cluster.nodes.reduce(into: []) { ids, node in
-            let records: [JobRecord] = node.disk.records(after: nil, limit: .max)
-            ids.formUnion(records.filter { $0.endedAt == nil }.map(\.job.id))
+            ids.formUnion(node.disk.all.filter { $1.endedAt == nil }.keys)
         }
         if counted > stored.count + 40 { note("\(counted) of \(stored.count) jobs were counted") }
     }

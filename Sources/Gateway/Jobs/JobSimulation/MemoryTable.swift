@@ -4,6 +4,8 @@ package import Determinism
 package import JobQueue
 
 /// A disk for jobs as a value: a copy is a backup, and a new one a wiped disk.
+///
+/// It stores each job alone, so it is the model for a table that cuts records.
 package struct MemoryTable: JobTable {
     private struct Line: Hashable {
         let queue: String
@@ -16,18 +18,42 @@ package struct MemoryTable: JobTable {
     private var ids: [Job.ID] = []
     private var schedule: [Line: [JobPosition]] = [:]
     private var removals: [Removal] = []
-    /// In the order in which the records became unsent, but new jobs first.
-    private var unsent: [String: [Job.ID]] = [:]
+    /// In the order in which the jobs became unsent; new ones are sent first.
+    private var unsent: [String: (new: [Job.ID], others: [Job.ID])] = [:]
 
     package var tally = JobTally()
+    /// Whether queries return equal neighbours as one record; no client may notice a difference.
+    package var joinsSeries: Bool = true
 
     package init() {}
 
     package var isEmpty: Bool { all.isEmpty && contents.isEmpty }
 
-    package func record(_ id: Job.ID) -> JobRecord? { all[id] }
+    package func record(_ ids: JobSeries) -> JobRecord? {
+        guard var record = all[ids.start] else { return nil }
+        while record.job.count < ids.count, join(ids[record.job.count], to: &record) {}
+        return record
+    }
 
-    package func content(_ id: Job.ID) -> JobContent? { contents[id] }
+    private func records(_ ids: some Sequence<Job.ID>) -> [JobRecord] {
+        var records: [JobRecord] = []
+        for id in ids where records.isEmpty || !join(id, to: &records[records.count - 1]) {
+            if let record = all[id] { records.append(record) }
+        }
+        return records
+    }
+
+    /// Returns false unless the job follows the record's, and is equal to them.
+    private func join(_ id: Job.ID, to record: inout JobRecord) -> Bool {
+        let count: Int = record.job.count
+        guard joinsSeries, record.ids.isFollowed(by: id), !record.isDamaged,
+            all[id] == record.part(count..<count + 1)
+        else { return false }
+        record.job.count += 1
+        return true
+    }
+
+    package func contents(_ ids: JobSeries) -> [JobContent?] { ids.ids.map { contents[$0] } }
 
     /// The payload, if it is intact.
     package func payload(_ id: Job.ID) -> [UInt8]? {
@@ -45,7 +71,7 @@ package struct MemoryTable: JobTable {
     }
 
     package func records(after id: Job.ID?, limit: Int) -> [JobRecord] {
-        ids[(id.map(ids.index(above:)) ?? 0)...].prefix(limit).compactMap(record)
+        records(ids[(id.map(ids.index(above:)) ?? 0)...].prefix(limit))
     }
 
     package func due(in queue: String, of primary: String, by now: Instant, limit: Int)
@@ -60,8 +86,10 @@ package struct MemoryTable: JobTable {
         -> [JobRecord]
     {
         let line: [JobPosition] = schedule[Line(queue: queue, primary: primary)] ?? []
-        return line[line.index(above: range.after)...].prefix { $0.turn <= range.dueBy }
-            .filter { $0.phase == range.phase ?? $0.phase }.prefix(limit).compactMap { all[$0.id] }
+        let positions = line[line.index(above: range.after)...].prefix { $0.turn <= range.dueBy }
+        return records(
+            positions.filter { $0.phase == range.phase ?? $0.phase }.prefix(limit).map(\.id)
+        )
     }
 
     package func nextDue(in queue: String, of primary: String, after now: Instant) -> Instant? {
@@ -80,23 +108,27 @@ package struct MemoryTable: JobTable {
         let letters = records(after: id, limit: .max).filter {
             $0.endedAt == nil && $0.job.phase == .dead && $0.job.queue == queue
         }
-        return Array(letters.prefix(limit))
+        return letters.prefix(jobs: limit)
     }
 
     package mutating func unsent(to member: String, limit: Int) -> [JobRecord] {
-        guard let ids = unsent[member] else { return [] }
+        guard let (new, others) = unsent[member] else { return [] }
+        let ids: [Job.ID] = new + others
         // They stay unsent until the member has answered, and must not hold up the others.
-        unsent[member] = Array(ids.dropFirst(limit) + ids.prefix(limit))
-        return ids.prefix(limit).compactMap(record)
+        let rest: [Job.ID] = Array(ids.dropFirst(max(limit, new.count)) + ids.prefix(limit))
+        unsent[member] = (Array(new.dropFirst(limit)), rest)
+        return records(ids.prefix(limit))
     }
 
     package func nextRemoval() -> Instant? { removals.first?.time }
 
-    package mutating func save(_ record: JobRecord, content: JobContent?) {
-        let id = record.job.id
-        let kept: JobContent? =
-            all[id]?.isDamaged == true ? content ?? contents[id] : contents[id] ?? content
-        replace(id, by: record, record.endedAt == nil ? kept : nil)
+    package mutating func save(_ record: JobRecord, contents given: [JobContent]?) {
+        for (offset, single) in record.singles.enumerated() {
+            let (id, content): (Job.ID, JobContent?) = (single.job.id, given?[offset])
+            let kept: JobContent? =
+                all[id]?.isDamaged == true ? content ?? contents[id] : contents[id] ?? content
+            replace(id, by: single, record.endedAt == nil ? kept : nil)
+        }
     }
 
     package mutating func removeTombstones(by now: Instant, limit: Int) {
@@ -127,11 +159,12 @@ package struct MemoryTable: JobTable {
         for copy in record.copies
         where record.isUnsent(copy) && other?.isUnsent(to: copy.member) != true {
             if !isPresent {
-                unsent[copy.member]?.removeAll { $0 == job.id }
+                unsent[copy.member]?.new.removeAll { $0 == job.id }
+                unsent[copy.member]?.others.removeAll { $0 == job.id }
             } else if copy.ownRun == nil {
-                unsent[copy.member, default: []].insert(job.id, at: 0)
+                unsent[copy.member, default: ([], [])].new.append(job.id)
             } else {
-                unsent[copy.member, default: []].append(job.id)
+                unsent[copy.member, default: ([], [])].others.append(job.id)
             }
         }
     }

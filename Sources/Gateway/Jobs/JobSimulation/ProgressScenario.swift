@@ -21,7 +21,7 @@ struct ProgressScenario {
     private static let paused: String = "paused"
     private static let longestPause: Duration = .seconds(10)
     private static let tick: Duration = .milliseconds(250)
-    /// One of the earlier jobs becomes due in each of these seconds.
+    /// Two of the earlier jobs become due in every other one of these seconds.
     private static let seconds: Int = 70
     private static let keyed: Job.ID = 1 << 127 | 5 << 64
 
@@ -42,9 +42,12 @@ struct ProgressScenario {
     private var hasSlowLink: Bool = false
     private var story: String = ""
 
-    static func run(seed: UInt64) -> QueueScenario.Result {
-        var scenario = ProgressScenario(cluster: QueueCluster(nodes: 5, seed: seed))
-        return scenario.run()
+    /// The cluster must have five nodes.
+    static func run(on cluster: QueueCluster)
+        -> (result: QueueScenario.Result, history: [QueueErrands.Result])
+    {
+        var scenario = ProgressScenario(cluster: cluster)
+        return (scenario.run(), scenario.cluster.errands.history)
     }
 
     private mutating func below(_ count: Int) -> Int { cluster.chance.index(below: count) }
@@ -95,7 +98,7 @@ struct ProgressScenario {
         )
         cluster.run(for: .seconds(2))
         ask(.cancel([Self.keyed]), for: .prepare)
-        let timed: [NewJob] = (0..<Self.seconds).map { job(delay: $0 + 3) }
+        let timed: [NewJob] = (0..<Self.seconds).map { job(delay: $0 / 2 * 2 + 3) }
         earlier = Set(timed.map(\.id))
         owed = earlier
         ask(.add(timed, minCopies: 2), for: .prepare)
@@ -178,7 +181,8 @@ struct ProgressScenario {
         var choices = JobChoices()
         choices.delay = .seconds(delay)
         choices.backoff = .zero
-        return NewJob(id: Job.ID(lastNumber), choices, QueueClients.content(of: Job.ID(lastNumber)))
+        let id: Job.ID = JobSeries(0)[lastNumber]
+        return NewJob(id: id, choices, QueueClients.content(of: id))
     }
 
     private mutating func ask(

@@ -7,9 +7,9 @@ import JobQueue
 ///
 /// Each request goes through a random node.
 struct QueueClients {
-    /// A job that a worker has.
+    /// The jobs that a worker has.
     private struct Work {
-        let token: LeaseToken
+        let tokens: [LeaseToken]
         let queue: String
         let end: Instant
         let fails: Bool
@@ -19,10 +19,10 @@ struct QueueClients {
 
     /// Why a request was made.
     private enum Purpose {
-        case add(Job.ID)
+        case add([Job.ID])
         case lease(from: String)
-        case extend(LeaseToken)
-        case end(LeaseToken)
+        case extend([LeaseToken])
+        case end([LeaseToken])
         case operate
     }
 
@@ -40,7 +40,7 @@ struct QueueClients {
     /// Leases of a job that another worker had, or that a worker has completed.
     private(set) var duplicates: Int = 0
     private(set) var wrongPayloads: Int = 0
-    /// The jobs that workers may have at once.
+    /// About the jobs that workers have at once.
     var workers: Int = 3
     var isSending: Bool = true
 
@@ -58,12 +58,12 @@ struct QueueClients {
         for result in exchange(&cluster.errands.results, with: []) { take(result, in: &cluster) }
         guard !cluster.serving.isEmpty else { return }
         let queue = Self.queues[cluster.chance.index(below: Self.queues.count)]
-        if isSending, cluster.chance.index(below: 4) == 0 { add(to: queue, in: &cluster) }
+        if isSending, cluster.chance.index(below: 6) == 0 { add(to: queue, in: &cluster) }
         for index in working.indices where !working[index].isAsking {
             proceed(with: index, in: &cluster)
         }
         if working.count < workers, leasing.insert(queue).inserted {
-            let limit = workers - working.count
+            let limit: Int = min(3, workers - working.count) + cluster.chance.index(below: 2)
             let action = QueueRequest.Action.lease(
                 limit: limit,
                 duration: Self.leaseTime,
@@ -88,41 +88,44 @@ struct QueueClients {
     }
 
     private mutating func add(to queue: String, in cluster: inout QueueCluster) {
-        // One job in four has an idempotency key.
+        // One request in four has an idempotency key.
         let key: Job.ID = cluster.chance.index(below: 4) == 0 ? 1 << 127 : 0
         let id: Job.ID = key | Job.ID(cluster.chance.next()) << 62
         var choices = JobChoices()
         choices.attemptLimit = 2
         choices.delay = .seconds(cluster.chance.index(below: 4) == 0 ? 100 : 0)
         if cluster.chance.index(below: 10) == 0 { choices.ttl = .seconds(20) }
-        sent.insert(id)
-        let job = NewJob(id: id, choices, Self.content(of: id))
-        ask(.add([job], minCopies: 1), in: queue, for: .add(id), in: &cluster)
+        let count: Int =
+            cluster.chance.index(below: 2) == 0 ? 1 : 2 + cluster.chance.index(below: 5)
+        let ids: [Job.ID] = JobSeries(id, count: count).ids
+        sent.formUnion(ids)
+        let jobs: [NewJob] = ids.map { NewJob(id: $0, choices, Self.content(of: $0)) }
+        ask(.add(jobs, minCopies: 1), in: queue, for: .add(ids), in: &cluster)
     }
 
-    /// Extends, releases or acknowledges a job.
+    /// Extends, releases or acknowledges jobs.
     private mutating func proceed(with index: Int, in cluster: inout QueueCluster) {
         let work: Work = working[index]
-        let token: LeaseToken = work.token
+        let tokens: [LeaseToken] = work.tokens
         if work.end > cluster.now {
             guard cluster.chance.index(below: 3) == 0 else { return }
             ask(
-                .extend([token], by: Self.leaseTime, worker: "w"),
+                .extend(tokens, by: Self.leaseTime, worker: "w"),
                 in: work.queue,
-                for: .extend(token),
+                for: .extend(tokens),
                 in: &cluster
             )
         } else if work.fails {
             let action = QueueRequest.Action.release(
-                [token],
+                tokens,
                 delay: nil,
                 FailureReport(error: "no")
             )
-            ask(action, in: work.queue, for: .end(token), in: &cluster)
+            ask(action, in: work.queue, for: .end(tokens), in: &cluster)
         } else {
-            finished.insert(token.job)
-            completed.insert(token.job)
-            ask(.acknowledge([token]), in: work.queue, for: .end(token), in: &cluster)
+            finished.formUnion(tokens.map(\.job))
+            completed.formUnion(tokens.map(\.job))
+            ask(.acknowledge(tokens), in: work.queue, for: .end(tokens), in: &cluster)
         }
         working[index].isAsking = true
     }
@@ -152,16 +155,19 @@ struct QueueClients {
 
     private mutating func take(_ result: QueueErrands.Result, in cluster: inout QueueCluster) {
         switch (purposes.removeValue(forKey: result.errand), result.reply) {
-        case (.add(let id), .added(let copies, _)):
-            added.insert(id)
-            if copies == 2 { confirmed.insert(id) }
+        case (.add(let ids), .added(let copies, _)):
+            added.formUnion(ids)
+            if copies == 2 { confirmed.formUnion(ids) }
         case (.lease(let queue), let reply):
             leasing.remove(queue)
             guard case .leased(let jobs) = reply else { return }
-            for job in jobs { begin(job, of: queue, in: &cluster) }
-        case (.end(let token), .some): working.removeAll { $0.token == token && $0.isAsking }
-        case (.end(let token), nil), (.extend(let token), _):
-            for index in working.indices where working[index].token == token {
+            let areTogether: Bool = !jobs.isEmpty && cluster.chance.index(below: 2) == 0
+            for part in areTogether ? [jobs] : jobs.map({ [$0] }) {
+                begin(part, of: queue, in: &cluster)
+            }
+        case (.end(let tokens), .some): working.removeAll { $0.tokens == tokens && $0.isAsking }
+        case (.end(let tokens), nil), (.extend(let tokens), _):
+            for index in working.indices where working[index].tokens == tokens {
                 working[index].isAsking = false
             }
         default: break
@@ -169,17 +175,20 @@ struct QueueClients {
     }
 
     private mutating func begin(
-        _ job: JobRequests.Leased,
+        _ jobs: [JobRequests.Leased],
         of queue: String,
         in cluster: inout QueueCluster
     ) {
-        let id = job.token.job
-        if completed.contains(id) || working.contains(where: { $0.token.job == id && !$0.fails }) {
-            duplicates += 1
+        let running: [Job.ID] = working.filter { !$0.fails }.flatMap(\.tokens).map(\.job)
+        for job in jobs {
+            let id: Job.ID = job.token.job
+            if completed.contains(id) || running.contains(id) { duplicates += 1 }
+            if job.content.payload != Self.content(of: id).payload { wrongPayloads += 1 }
         }
-        if job.content.payload != Self.content(of: id).payload { wrongPayloads += 1 }
         let time = cluster.chance.part(of: .seconds(cluster.chance.index(below: 5) == 0 ? 60 : 4))
         let fails = cluster.chance.index(below: 4) == 0
-        working.append(Work(token: job.token, queue: queue, end: cluster.now + time, fails: fails))
+        working.append(
+            Work(tokens: jobs.map(\.token), queue: queue, end: cluster.now + time, fails: fails)
+        )
     }
 }

@@ -41,6 +41,8 @@ struct QueueCluster {
     var lag: Duration = .seconds(3)
     var slowLatency: Duration = .milliseconds(900)
     var pageSize: Int = JobSyncCall.entryLimit
+    /// See `MemoryTable.joinsSeries`.
+    var joinsSeries: Bool = true
     var errands = QueueErrands()
     private(set) var now: Instant = .origin
     private(set) var calls: Int = 0
@@ -55,6 +57,12 @@ struct QueueCluster {
         waiters = Array(repeating: [:], count: count)
         chance = SplitMix64(seed: seed)
         for index in nodes.indices { nodes[index].skew = chance.part(of: .seconds(100_000)) }
+    }
+
+    /// Gives about half of the nodes the form of 0.6.0, in one cluster of three.
+    mutating func mixForms() {
+        guard chance.index(below: 3) == 0 else { return }
+        for index in nodes.indices where chance.index(below: 2) == 0 { nodes[index].form = .second }
     }
 
     /// The nodes that take requests.
@@ -105,9 +113,13 @@ struct QueueCluster {
         guard nodes[other].life > 0, nodes[index].isRunning else { return }
         guard other == index || !nodes[other].sickness.isCalledDead, isLinked(other, index) else {
             let run: UInt64 = nodes[index].view[name]?.run ?? nodes[other].run
-            return nodes[index].view[name] = QueueMember(.away, run: run)
+            return nodes[index].view[name] = QueueMember(.away, run: run, form: nodes[other].form)
         }
-        nodes[index].view[name] = QueueMember(nodes[other].holderState, run: nodes[other].run)
+        nodes[index].view[name] = QueueMember(
+            nodes[other].holderState,
+            run: nodes[other].run,
+            form: nodes[other].form
+        )
     }
 
     // MARK: Time
@@ -195,7 +207,11 @@ struct QueueCluster {
 
     private mutating func transact(_ index: Int) {
         guard nodes[index].isRunning, nodes[index].commit == nil else { return }
-        let outputs: [Holder.Output] = nodes[index].transact(pageSize: pageSize, at: now)
+        let outputs: [Holder.Output] = nodes[index].transact(
+            pageSize: pageSize,
+            joinsSeries: joinsSeries,
+            at: now
+        )
         nodes[index].commit = QueueNode.Commit(start: now, outputs: outputs)
         let sickness: QueueNode.Sickness = nodes[index].sickness
         guard sickness.commitTime > .zero || sickness.hangsUntil > now else {
@@ -267,10 +283,12 @@ struct QueueCluster {
             }
         case .answer(let reply, let ticket):
             guard case .call(let route) = waiters[index].removeValue(forKey: ticket) else { return }
-            send(reply, along: route)
-        case .call(let call, let member):
+            send(JobSyncReply.read(reply.bytes), along: route)
+        case .call(var call, let member):
             guard !nodes[index].health.isStopped, let other = self.index(of: member) else { return }
-            send(call, from: index, to: other)
+            call.form = min(call.form, nodes[index].form)
+            guard let read = JobSyncCall.read(call.bytes) else { preconditionFailure("a bad call") }
+            send(read, from: index, to: other)
         case .damage: break
         case .outrun(let run):
             guard !nodes[index].health.isStopped else { return }

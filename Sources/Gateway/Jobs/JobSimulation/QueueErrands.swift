@@ -26,7 +26,7 @@ struct QueueErrands {
     }
 
     /// The end of a request.
-    struct Result {
+    struct Result: Equatable {
         let errand: Int
         /// `nil` if no holder has answered.
         let reply: QueueReply?
@@ -49,6 +49,8 @@ struct QueueErrands {
 
     /// What has ended since the reader has last emptied this.
     var results: [Result] = []
+    /// All that clients have been told.
+    private(set) var history: [Result] = []
     private var open: [Int: Errand] = [:]
     private var tickets: [Int: Holder.Ticket] = [:]
     private var openProbes: Set<Int> = []
@@ -246,11 +248,14 @@ struct QueueErrands {
         case .failed:
             cancel(attempt, in: &cluster)
             askNext(attempt.errand, in: &cluster)
-        case .later, .refused(.diskFull, _), .outcomes([.later]):
-            askNext(attempt.errand, in: &cluster)
+        case .later, .refused(.diskFull, _): askNext(attempt.errand, in: &cluster)
         case .outcomes(let outcomes):
-            guard case .ask(let member) = outcomes.first else { fallthrough }
-            cluster.errands.open[attempt.errand]?.untried = [member]
+            guard let open = outcomes.first(where: { $0 != .changed && $0 != .outdated }) else {
+                fallthrough
+            }
+            if case .ask(let member) = open {
+                cluster.errands.open[attempt.errand]?.untried = [member]
+            }
             askNext(attempt.errand, in: &cluster)
         default: finish(attempt.errand, with: (reply, attempt.to, sent), in: &cluster)
         }
@@ -270,6 +275,7 @@ struct QueueErrands {
             time: cluster.now
         )
         cluster.errands.results.append(result)
+        cluster.errands.history.append(result)
     }
 
     private static func giveUp(

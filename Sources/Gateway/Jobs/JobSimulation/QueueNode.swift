@@ -33,6 +33,8 @@ struct QueueNode {
     let name: String
     var disk = MemoryTable()
     var sickness = Sickness()
+    /// The form that the member reads and writes.
+    var form: JobForm = .third
     /// How far the node's steady clock is ahead, and its time of day.
     var skew: Duration = .zero
     var timeOfDay: Duration = .seconds(1_000_000)
@@ -100,7 +102,7 @@ struct QueueNode {
     }
 
     /// Gives the waiting inputs to the holder.
-    mutating func transact(pageSize: Int, at time: Instant) -> [Holder.Output] {
+    mutating func transact(pageSize: Int, joinsSeries: Bool, at time: Instant) -> [Holder.Output] {
         let now: Instant = time + skew
         guard !health.isStopped else { return [] }
         var present: Holder =
@@ -110,6 +112,7 @@ struct QueueNode {
                 limitBytes: Self.room / 16
             )
         present.pageSize = pageSize
+        disk.joinsSeries = joinsSeries && form == .third
         present.setMembers(view, at: now)
         var room: Int = diskRoom
         for input in exchange(&inputs, with: []) {

@@ -34,17 +34,34 @@ package struct QueueScenario {
 
     /// By its remainder of 3, a seed has planned changes, many faults, or a `ProgressScenario`.
     ///
+    /// Each seed runs twice, with series and with single records, and clients must see the same.
+    ///
     /// - `plantsLoss`: wipes all disks at once, which the check must notice.
     package static func run(seed: UInt64, plantsLoss: Bool = false) -> Result {
-        guard seed % 3 < 2 else { return ProgressScenario.run(seed: seed) }
-        var scenario = QueueScenario(seed: seed, plantsLoss: plantsLoss)
-        return scenario.run()
+        let (result, history) = run(seed: seed, joinsSeries: true, plantsLoss: plantsLoss)
+        let alone = run(seed: seed, joinsSeries: false, plantsLoss: plantsLoss).history
+        guard history != alone else { return result }
+        let time: Instant = zip(history, alone).first { $0 != $1 }?.0.time ?? .origin
+        var differing: Result = result
+        differing.violations.append("clients notice series, from \(time - Instant.origin) on")
+        return differing
     }
 
-    private init(seed: UInt64, plantsLoss: Bool) {
-        cluster = QueueCluster(nodes: 4 + Int(seed / 3 % 3), seed: seed)
+    private static func run(seed: UInt64, joinsSeries: Bool, plantsLoss: Bool)
+        -> (result: Result, history: [QueueErrands.Result])
+    {
+        var cluster = QueueCluster(nodes: seed % 3 < 2 ? 4 + Int(seed / 3 % 3) : 5, seed: seed)
+        cluster.joinsSeries = joinsSeries
+        cluster.mixForms()
+        guard seed % 3 < 2 else { return ProgressScenario.run(on: cluster) }
+        var scenario = QueueScenario(cluster, hasFaults: seed % 3 == 1, plantsLoss: plantsLoss)
+        return (scenario.run(), scenario.cluster.errands.history)
+    }
+
+    private init(_ cluster: QueueCluster, hasFaults: Bool, plantsLoss: Bool) {
+        self.cluster = cluster
         backups = cluster.nodes.map(\.disk)
-        hasFaults = seed % 3 == 1
+        self.hasFaults = hasFaults
         self.plantsLoss = plantsLoss
     }
 

@@ -6,8 +6,15 @@
 package struct JobSyncCall: Equatable, Sendable {
     package struct Entry: Equatable, Sendable {
         package let job: Job
-        /// Only for a member that is known to lack it.
-        package var content: JobContent?
+        /// One for each job of the series; only for a member that is known to lack them.
+        package var contents: [JobContent]?
+
+        var contentBytes: Int { contents?.reduce(0) { $0 + $1.size } ?? 0 }
+
+        func part(_ offsets: Range<Int>) -> Entry {
+            guard offsets.count < job.count else { return self }
+            return Entry(job: job.part(offsets), contents: contents.map { Array($0[offsets]) })
+        }
     }
 
     /// Asks for a queue's settings, and for the jobs that an id's idempotency key belongs to.
@@ -52,12 +59,30 @@ package struct PeerState: Equatable, Sendable {
 
 /// The reply to a `JobSyncCall`, once its changes are on the callee's disk.
 package struct JobSyncReply: Equatable, Sendable {
+    /// What the callee says about the next jobs of the call, wherever their entries end.
     package enum Answer: Equatable, Sendable {
-        case stored
-        /// The callee must keep the job, and needs the payload.
-        case lacking
+        case stored(Int)
+        /// The callee must keep so many jobs, and needs their payloads.
+        case lacking(Int)
         /// The callee has this value, which supersedes the entry's.
         case newer(Job)
+
+        var isLacking: Bool { if case .lacking = self { true } else { false } }
+
+        var count: Int {
+            switch self {
+            case .stored(let count), .lacking(let count): count
+            case .newer(let job): job.count
+            }
+        }
+
+        func part(_ offsets: Range<Int>) -> Answer {
+            switch self {
+            case .stored: .stored(offsets.count)
+            case .lacking: .lacking(offsets.count)
+            case .newer(let job): .newer(job.part(offsets))
+            }
+        }
     }
 
     /// The answer to a `JobSyncCall.Question`.
@@ -69,7 +94,6 @@ package struct JobSyncReply: Equatable, Sendable {
 
     /// The callee's run.
     package let run: UInt64
-    /// One for each entry.
     package var answers: [Answer] = []
     /// Whether the callee has no room, and so has taken no payload.
     package var isFull: Bool = false
@@ -80,6 +104,39 @@ package struct JobSyncReply: Equatable, Sendable {
     package var knowledge: [Knowledge] = []
     /// That of the call.
     package var form: JobForm = .third
+
+    /// Joins equal answers, so that those of an earlier form cut no series.
+    mutating func add(_ answer: Answer) {
+        switch (answers.last, answer) {
+        case (.stored(let count), .stored(let more)):
+            answers[answers.count - 1] = .stored(count + more)
+        case (.lacking(let count), .lacking(let more)):
+            answers[answers.count - 1] = .lacking(count + more)
+        default: answers.append(answer)
+        }
+    }
+
+    /// Cuts the jobs and the answers so that they match; `nil` if their numbers differ.
+    func answers(to jobs: [Job]) -> [(sent: Job, answer: Answer)]? {
+        guard jobs.reduce(0, { $0 + $1.count }) == answers.reduce(0, { $0 + $1.count }) else {
+            return nil
+        }
+        var pairs: [(sent: Job, answer: Answer)] = []
+        var (index, used): (Int, Int) = (0, 0)
+        for job in jobs {
+            var done: Int = 0
+            while done < job.count {
+                let count: Int = min(job.count - done, answers[index].count - used)
+                pairs.append(
+                    (job.part(done..<done + count), answers[index].part(used..<used + count))
+                )
+                done += count
+                used += count
+                if used == answers[index].count { (index, used) = (index + 1, 0) }
+            }
+        }
+        return pairs
+    }
 }
 
 // MARK: Bytes
@@ -90,16 +147,20 @@ extension JobSyncCall {
 
     /// About the bytes that the call makes the disk write.
     package var size: Int {
-        entries.reduce(0) { $0 + JobTally.bytesOfJob + ($1.content?.size ?? 0) }
+        entries.reduce(0) { $0 + JobTally.bytesOfJob * $1.job.count + $1.contentBytes }
     }
 
     package var bytes: [UInt8] {
         var writer = JobWriter(capacity: 64 + size, form: form)
         writer.add(run)
         writer.add(optional: calleeRun) { $0.add($1) }
-        writer.add(list: entries) { writer, entry in
+        let written: [Entry] =
+            form >= .third
+            ? entries
+            : entries.flatMap { entry in (0..<entry.job.count).map { entry.part($0..<$0 + 1) } }
+        writer.add(list: written) { writer, entry in
             writer.add(entry.job)
-            writer.add(optional: entry.content) { $0.add($1) }
+            writer.add(optional: entry.contents) { for content in $1 { $0.add(content) } }
         }
         writer.add(runs: primaries)
         guard form >= .second else { return writer.bytes }
@@ -119,11 +180,18 @@ extension JobSyncCall {
 
     package static func read(_ bytes: [UInt8]) -> JobSyncCall? {
         JobReader.message(bytes) { reader in
+            var jobs: Int = 0
             var call = JobSyncCall(
                 run: reader.number(),
                 calleeRun: reader.optional { $0.number() },
                 entries: reader.list(atMost: entryLimit) { reader in
-                    Entry(job: reader.job(), content: reader.optional { $0.content() })
+                    let job: Job = reader.job()
+                    jobs += job.count
+                    guard jobs <= entryLimit else { return reader.fail(with: Entry(job: job)) }
+                    let contents: [JobContent]? = reader.optional { reader in
+                        (0..<job.count).map { _ in reader.content() }
+                    }
+                    return Entry(job: job, contents: contents)
                 },
                 primaries: reader.runs(),
                 form: reader.form
@@ -150,10 +218,15 @@ extension JobSyncReply {
     package var bytes: [UInt8] {
         var writer = JobWriter(capacity: 64 + answers.count, form: form)
         writer.add(run)
-        writer.add(list: answers) { writer, answer in
+        let written: [Answer] =
+            form >= .third
+            ? answers
+            : answers.flatMap { answer in (0..<answer.count).map { answer.part($0..<$0 + 1) } }
+        writer.add(list: written) { writer, answer in
             switch answer {
-            case .stored: writer.add(0)
-            case .lacking: writer.add(1)
+            case .stored(let count), .lacking(let count):
+                writer.add(answer.isLacking ? 1 : 0)
+                writer.add(jobs: count)
             case .newer(let job):
                 writer.add(2)
                 writer.add(job)
@@ -172,19 +245,19 @@ extension JobSyncReply {
 
     package static func read(_ bytes: [UInt8]) -> JobSyncReply? {
         JobReader.message(bytes) { reader in
-            var reply = JobSyncReply(
-                run: reader.number(),
-                answers: reader.list(atMost: JobSyncCall.entryLimit) { reader in
-                    switch reader.count(atMost: 2) {
-                    case 0: .stored
-                    case 1: .lacking
-                    default: .newer(reader.job())
-                    }
-                },
-                isFull: reader.flag(),
-                primaries: reader.runs(),
-                form: reader.form
-            )
+            var reply = JobSyncReply(run: reader.number(), form: reader.form)
+            let limit: Int = JobSyncCall.entryLimit
+            let answers: [Answer] = reader.list(atMost: limit) { reader in
+                switch reader.count(atMost: 2) {
+                case 0: .stored(reader.jobs(atMost: limit))
+                case 1: .lacking(reader.jobs(atMost: limit))
+                default: .newer(reader.job())
+                }
+            }
+            guard answers.reduce(0, { $0 + $1.count }) <= limit else { return nil }
+            for answer in answers { reply.add(answer) }
+            reply.isFull = reader.flag()
+            reply.primaries = reader.runs()
             guard reader.form >= .second else { return reply }
             reply.peerState = reader.peerState()
             reply.knowledge = reader.list(atMost: JobSyncCall.entryLimit) { reader in

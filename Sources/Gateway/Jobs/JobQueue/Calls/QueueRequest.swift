@@ -17,6 +17,25 @@ package struct NewJob: Equatable, Sendable {
     func options(over defaults: JobChoices?) -> JobOptions {
         choices.over(defaults).over(fallback).options
     }
+
+    /// What the job counts against limits.
+    package var size: Int { content.size + JobTally.bytesOfJob }
+}
+
+extension [NewJob] {
+    /// Bytes of the contents of a series; the lease of any one job reads them all.
+    private static let seriesBytes: Int = 64 << 10
+
+    /// Joins the neighbours that have the same options.
+    var series: [(ids: JobSeries, indices: Range<Int>)] {
+        var bytes: Int = 0
+        return series(by: \.id) { next, earlier in
+            if earlier.count == 1 { bytes = self[earlier.lowerBound].content.size }
+            bytes += self[next].content.size
+            return bytes <= Self.seriesBytes && self[next].choices == self[next - 1].choices
+                && self[next].fallback == self[next - 1].fallback
+        }
+    }
 }
 
 /// What a node asks of a holder for a client: the body of a call of `pingd.queue`.
@@ -104,7 +123,7 @@ package struct QueueRequest: Equatable, Sendable {
     /// About the bytes that the request holds, or makes the disk write.
     package var size: Int {
         switch action {
-        case .add(let jobs, _): jobs.reduce(0) { $0 + $1.content.size + JobTally.bytesOfJob }
+        case .add(let jobs, _): jobs.reduce(0) { $0 + $1.size }
         case .acknowledge(let tokens), .extend(let tokens, _, _), .giveBack(let tokens):
             tokens.count * JobTally.bytesOfJob
         case .release(let tokens, _, let report):

@@ -80,6 +80,13 @@ extension JobWriter {
         // A member of 0.5.0 would give the record of settings to a worker.
         add(firstPartOf: job, as: form == .first && job.settings != nil ? .done : job.phase)
         if form >= .second { add(secondPartOf: job) }
+        add(jobs: job.count)
+    }
+
+    /// The earlier forms have no series.
+    mutating func add(jobs count: Int) {
+        precondition(form >= .third || count == 1, "a series for a member that knows none")
+        if form >= .third { add(count) }
     }
 
     fileprivate mutating func add(firstPartOf job: Job, as phase: Job.Phase) {
@@ -208,7 +215,21 @@ extension JobReader {
         job.version = UInt64(count())
         job.replicas = list(atMost: 1_024) { $0.text() }
         if form >= .second { readSecondPart(of: &job) }
+        if form >= .third { readCount(of: &job) }
         return job
+    }
+
+    mutating func jobs(atMost limit: Int) -> Int {
+        guard form >= .third else { return 1 }
+        let count: Int = count(atMost: limit)
+        return count > 0 ? count : fail(with: 1)
+    }
+
+    /// A series stays within its request, and settings form none.
+    fileprivate mutating func readCount(of job: inout Job) {
+        let room: Int = job.settings == nil ? min(JobSeries.limit, 1 << 16 - job.id.line) : 1
+        let count: Int = count(atMost: room)
+        job.count = count > 0 ? count : fail(with: 1)
     }
 
     fileprivate mutating func readSecondPart(of job: inout Job) {
@@ -238,7 +259,9 @@ extension JobRecord {
             writer.add(optional: copy.run) { $0.add($1) }
         }
         writer.add(secondPartOf: job)
-        writer.add(isDamaged)
+        // A damaged job stands alone.
+        writer.add((isDamaged ? 1 : 0) + (job.count > 1 ? 2 : 0))
+        if job.count > 1 { writer.add(job.count) }
         writer.add(checksum: writer.bytes.withUnsafeBytes(Checksum.of))
         return writer.bytes
     }
@@ -258,7 +281,9 @@ extension JobRecord {
             }
             guard !reader.isAtEnd else { return record }
             reader.readSecondPart(of: &record.job)
-            record.isDamaged = reader.flag()
+            let bits: Int = reader.count(atMost: 2)
+            record.isDamaged = bits == 1
+            if bits == 2 { reader.readCount(of: &record.job) }
             let sum: UInt32 = Checksum.of(UnsafeRawBufferPointer(rebasing: bytes.dropLast(4)))
             return reader.checksum() == sum ? record : nil
         }

@@ -201,49 +201,37 @@ package struct JobExchange: Sendable {
             form: members.form(of: member)
         )
         var bytes = 0
-        for var record in try unsent(to: member, in: &table) where bytes < Self.callBytes {
-            var content: JobContent?
-            if record[member]?.state == .lacking, record.job.replicas.contains(member),
-                !members.isFull(member)
-            {
-                content = try table.checkedContent(of: &record)
-                if content == nil { try table.save(record) }
+        var open: [JobRecord] = try sweep.unsent(to: member, limit: pageSize, in: &table).reversed()
+        while bytes < Self.callBytes, let whole = open.popLast() {
+            var record: JobRecord = whole
+            var contents: [JobContent]?
+            let isLacking =
+                record[member]?.state == .lacking && record.job.replicas.contains(member)
+            if isLacking, !members.isFull(member) {
+                contents = try table.checkedContents(of: &record, upTo: Self.callBytes - bytes)
+                if contents == nil { try table.save(record) }
+                if let rest = whole.suffix(from: record.job.count) { open.append(rest) }
             }
             // The member offers the job back, and then learns that its content is needed here.
             if record.isDamaged { call.calleeRun = nil }
-            bytes += (content?.size ?? 0) + record.job.history.errorBytes
-            sent.jobs.append(record.job)
-            if record[member]?.state != .lacking || !record.job.replicas.contains(member) {
-                sent.hasNews = true
-            }
-            call.entries.append(
-                .init(job: record.job.moved(from: now, to: .origin), content: content)
+            let entry = JobSyncCall.Entry(
+                job: record.job.moved(from: now, to: .origin),
+                contents: contents
             )
+            bytes += entry.contentBytes + record.job.history.errorBytes * record.job.count
+            sent.jobs.append(record.job)
+            sent.hasNews = sent.hasNews || !isLacking
+            call.entries.append(entry)
         }
         call.primaries = members.newestRuns(of: Set(sent.jobs.lazy.map(\.primary)).union([member]))
         call.peerState = peerState(towards: member, table.tally, at: now)
         call.questions = inquiries.questions(for: member)
         call.notices = inquiries.notices(for: sent.jobs, at: now)
         sent.questions = call.questions
-        if sweep.isOver, sent.jobs.count == table.tally.unsent[member] {
+        if sweep.isOver, sent.jobs.reduce(0, { $0 + $1.count }) == table.tally.unsent[member] {
             sent.completedSweep = sweep.start
         }
         return (call, sent)
-    }
-
-    /// The records of the next call; up to half are due jobs that would wait behind a backlog.
-    private func unsent<Table: JobTable>(to member: String, in table: inout Table)
-        throws(Table.Failure) -> [JobRecord]
-    {
-        var urgent: [JobRecord] = []
-        for id in sweep.urgent where urgent.count < pageSize / 2 {
-            guard let record = try table.record(id), record.isUnsent(to: member) else { continue }
-            urgent.append(record)
-        }
-        let rest: [JobRecord] = try table.unsent(to: member, limit: pageSize - urgent.count)
-        guard !urgent.isEmpty else { return rest }
-        let ids = Set<Job.ID>(urgent.map(\.job.id))
-        return urgent + rest.filter { !ids.contains($0.job.id) }
     }
 
     private mutating func peerState(towards member: String, _ tally: JobTally, at now: Instant)
@@ -265,15 +253,15 @@ package struct JobExchange: Sendable {
         from member: String,
         in table: inout Table,
         at now: Instant
-    ) throws(Table.Failure) -> [Job.ID] {
+    ) throws(Table.Failure) -> [JobSeries] {
         guard let call = peers[member]?.call else { return [] }
         peers[member] = Peer(lastCall: now, isStuck: true)
-        guard let reply, reply.answers.count == call.jobs.count else {
+        guard let reply, let answers = reply.answers(to: call.jobs) else {
             // Jobs that have waited for this answer may go on.
             if members.answers(member) { beginSweep(at: now) }
             replica.members.noteSilence(of: member, since: call.start, hasFailed: true)
             replica.returns.noteOpenCall(to: member, since: call.start, at: now)
-            try place(call.jobs.map(\.id), in: &table, at: now)
+            try place(call.jobs.map(\.ids), in: &table, at: now)
             return []
         }
         peers[member]?.isStuck = reply.isFull && !call.jobs.isEmpty && !call.hasNews
@@ -281,25 +269,14 @@ package struct JobExchange: Sendable {
         // The member has restarted since it replied, perhaps with another disk.
         let run = members.members[member]?.run
         guard run == call.run || run == reply.run else { return [] }
-        if sweep.isOver, call.completedSweep == sweep.start, !reply.answers.contains(.lacking) {
+        if sweep.isOver, call.completedSweep == sweep.start,
+            !reply.answers.contains(where: \.isLacking)
+        {
             settled.insert(member)
         }
-        var copied: [Job.ID] = []
-        for (sent, answer) in zip(call.jobs, reply.answers) {
-            guard var record = try table.record(sent.id) else { continue }
-            var state = replica.merge(answer, to: sent, into: &record, at: now)
-            // The member has become the primary since the call.
-            if state == .lacking, record.job.primary == member, sent.primary != member {
-                state = .behind
-            }
-            replica.note(state, of: (member, reply.run), in: &record, at: now)
-            if answer != .lacking, record.job.replicas.contains(member),
-                sent.settings == nil || state == .current
-            {
-                copied.append(sent.id)
-            }
-            replica.place(&record, at: now)
-            try table.save(record)
+        var copied: [JobSeries] = []
+        for (sent, answer) in answers {
+            copied += try replica.take(answer, to: sent, from: (member, reply.run), &table, at: now)
         }
         return copied
     }
@@ -323,16 +300,17 @@ package struct JobExchange: Sendable {
 
     /// Takes the next step for these jobs now, wherever the sweep is.
     mutating func place<Table: JobTable>(
-        _ ids: [Job.ID],
+        _ series: [JobSeries],
         areAwaited: Bool = false,
         in table: inout Table,
         at now: Instant
     ) throws(Table.Failure) {
-        for id in ids {
-            guard let former = try table.record(id) else { continue }
-            var record = former
-            replica.place(&record, isAwaited: areAwaited, at: now)
-            if record != former { try table.save(record) }
+        for ids in series {
+            for former in try table.records(of: ids) {
+                var record = former
+                replica.place(&record, isAwaited: areAwaited, at: now)
+                if record != former { try table.save(record) }
+            }
         }
     }
 
@@ -355,11 +333,21 @@ package struct JobExchange: Sendable {
             inquiries.learn(notice.settings, of: notice.queue, for: notice.time, at: now)
         }
         for var entry in call.entries {
-            if isFull { entry.content = nil }
-            let answer = try replica.store(entry, of: call, from: member, &table, at: now)
-            reply.answers.append(answer)
-            guard case .newer(let job) = answer else { continue }
-            reply.primaries.merge(members.newestRuns(of: [job.primary])) { own, _ in own }
+            if isFull { entry.contents = nil }
+            for (ids, known) in try table.parts(of: entry.job.ids) {
+                let part: JobSyncCall.Entry = entry.part(entry.job.ids.offsets(of: ids))
+                let answer = try replica.store(
+                    part,
+                    over: known,
+                    of: call,
+                    from: member,
+                    &table,
+                    at: now
+                )
+                reply.add(answer)
+                guard case .newer(let job) = answer else { continue }
+                reply.primaries.merge(members.newestRuns(of: [job.primary])) { own, _ in own }
+            }
         }
         for question in call.questions {
             var known = JobSyncReply.Knowledge(settings: table.tally.settings[question.queue])

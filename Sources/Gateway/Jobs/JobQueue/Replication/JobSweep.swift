@@ -17,7 +17,7 @@ struct JobSweep: Sendable {
     private(set) var start: Instant
     private(set) var isOver: Bool = false
     /// The due jobs of the latest look, which calls carry first.
-    private(set) var urgent: [Job.ID] = []
+    private var urgent: [JobSeries] = []
     private var isHurrying: Bool = true
     private var last: Job.ID?
     private var nextHurry: Instant
@@ -49,8 +49,8 @@ struct JobSweep: Sendable {
         if !isOver, last == nil || !hasBacklog(of: Self.lead, table.tally, replica.members) {
             let page = try table.records(after: last, limit: pageSize)
             for record in page { try Self.move(record, &replica, in: &table, at: now) }
-            isOver = page.count < pageSize
-            last = page.last?.job.id
+            isOver = page.jobCount < pageSize
+            last = page.last?.ids.end
         }
         isHurrying = !isOver || hasBacklog(of: 1, table.tally, replica.members)
         guard isHurrying else {
@@ -71,15 +71,39 @@ struct JobSweep: Sendable {
         let all: [String] = table.tally.queues.keys.sorted()
         let queues = all.filter { $0 > lastHurried } + all.filter { $0 <= lastHurried }
         urgent = []
-        for queue in queues.prefix(Self.hurriedQueues) where urgent.count < 2 * pageSize {
+        var count: Int = 0
+        for queue in queues.prefix(Self.hurriedQueues) where count < 2 * pageSize {
             lastHurried = queue
             var due: [JobRecord] = []
             for primary in table.tally.primaries(in: queue) {
                 due += try table.due(in: queue, of: primary, by: now, limit: pageSize)
             }
             for record in due { try Self.move(record, &replica, in: &table, at: now) }
-            urgent += due.map(\.job.position).sorted().map(\.id)
+            urgent += due.sorted { $0.job.position < $1.job.position }.map(\.ids)
+            count += due.jobCount
         }
+    }
+
+    /// The records of the next call; up to half are due jobs that would wait behind a backlog.
+    func unsent<Table: JobTable>(to member: String, limit: Int, in table: inout Table)
+        throws(Table.Failure) -> [JobRecord]
+    {
+        var first: [JobRecord] = []
+        var room: Int = limit / 2
+        for ids in urgent where room > 0 {
+            let unsent = try table.records(of: ids).filter { $0.isUnsent(to: member) }
+            first += unsent.prefix(jobs: room)
+            room -= unsent.jobCount
+        }
+        let rest: [JobRecord] = try table.unsent(to: member, limit: limit - first.jobCount)
+        guard !first.isEmpty else { return rest }
+        let taken = Set<Job.ID>(first.flatMap(\.ids.ids))
+        return first
+            + rest.flatMap { record in
+                record.ids.parts { !taken.contains($0) }.map {
+                    record.part(record.ids.offsets(of: $0))
+                }
+            }
     }
 
     private static func move<Table: JobTable>(
@@ -100,7 +124,7 @@ struct JobScrub: Sendable {
     private static let firstPause: Duration = .seconds(10)
     private static let interval: Duration = .seconds(86_400)
     /// What one step reads, once a second.
-    private static let stepRecords: Int = 1_000
+    private static let stepJobs: Int = 1_000
     private static let stepBytes: Int = 4 << 20
     /// The time between two requests for a good copy of a damaged job.
     private static let repairPause: Duration = .seconds(10)
@@ -123,8 +147,8 @@ struct JobScrub: Sendable {
         guard !table.tally.damaged.isEmpty else { return nextStep }
         if nextRepair <= now {
             nextRepair = now + Self.repairPause
-            for id in table.tally.damaged.keys.sorted().prefix(Self.stepRecords) {
-                guard var record = try table.record(id) else { continue }
+            for id in table.tally.damaged.keys.sorted().prefix(Self.stepJobs) {
+                guard var record = try table.record(JobSeries(id)) else { continue }
                 record.offerAgain()
                 try table.save(record)
             }
@@ -135,20 +159,22 @@ struct JobScrub: Sendable {
     private mutating func read<Table: JobTable>(_ table: inout Table, at now: Instant)
         throws(Table.Failure)
     {
-        let page = try table.records(after: last, limit: Self.stepRecords)
+        let page = try table.records(after: last, limit: Self.stepJobs)
         var bytes = 0
-        for former in page where bytes < Self.stepBytes {
-            var record = former
-            // A fault of the cable or the memory may have passed.
-            record.isDamaged = false
-            bytes += try table.checkedContent(of: &record)?.size ?? 0
-            if record.isDamaged != former.isDamaged {
+        for whole in page where bytes < Self.stepBytes {
+            var rest: JobRecord? = whole
+            while var record = rest {
+                // A fault of the cable or the memory may have passed.
+                record.isDamaged = false
+                bytes += try table.checkedContents(of: &record)?.reduce(0) { $0 + $1.size } ?? 0
+                rest = rest?.suffix(from: record.job.count)
+                guard record.isDamaged != whole.isDamaged else { continue }
                 record.offerAgain()
                 try table.save(record)
             }
-            last = record.job.id
+            last = whole.ids.end
         }
-        let isOver: Bool = page.count < Self.stepRecords && bytes < Self.stepBytes
+        let isOver: Bool = page.jobCount < Self.stepJobs && bytes < Self.stepBytes
         if isOver { last = nil }
         nextStep = now + (isOver ? Self.interval : .seconds(1))
     }

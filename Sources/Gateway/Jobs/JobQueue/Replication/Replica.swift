@@ -58,7 +58,7 @@ struct Replica: Sendable {
     }
 
     /// Notes what a member has of the record's job, as it has said in that run.
-    func note(
+    private func note(
         _ state: JobRecord.Copy.State,
         of member: (name: String, run: UInt64),
         in record: inout JobRecord,
@@ -86,8 +86,37 @@ struct Replica: Sendable {
 
     // MARK: Merging
 
+    /// Merges and saves a member's answer; returns the jobs that it is known to have on its disk.
+    mutating func take<Table: JobTable>(
+        _ whole: JobSyncReply.Answer,
+        to series: Job,
+        from member: (name: String, run: UInt64),
+        _ table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> [JobSeries] {
+        var copied: [JobSeries] = []
+        for var record in try table.records(of: series.ids) {
+            let offsets: Range<Int> = series.ids.offsets(of: record.ids)
+            let (sent, answer) = (series.part(offsets), whole.part(offsets))
+            var state = merge(answer, to: sent, into: &record, at: now)
+            // The member has become the primary since the call.
+            if state == .lacking, record.job.primary == member.name, sent.primary != member.name {
+                state = .behind
+            }
+            note(state, of: member, in: &record, at: now)
+            if !answer.isLacking, record.job.replicas.contains(member.name),
+                sent.settings == nil || state == .current
+            {
+                copied.append(sent.ids)
+            }
+            place(&record, at: now)
+            try table.save(record)
+        }
+        return copied
+    }
+
     /// Returns what the member that has answered has of the record's job.
-    func merge(
+    private func merge(
         _ answer: JobSyncReply.Answer,
         to sent: Job,
         into record: inout JobRecord,
@@ -109,20 +138,20 @@ struct Replica: Sendable {
         }
     }
 
-    /// Merges and saves one entry of another member's call.
+    /// Merges and saves a part of an entry of another member's call, whose record is `known`.
     mutating func store<Table: JobTable>(
         _ entry: JobSyncCall.Entry,
+        over known: JobRecord?,
         of call: JobSyncCall,
         from member: String,
         _ table: inout Table,
         at now: Instant
     ) throws(Table.Failure) -> JobSyncReply.Answer {
         let job = entry.job.moved(from: .origin, to: now)
-        let known = try table.record(job.id)
         var record = known ?? JobRecord(job)
         if known == nil || job.supersedes(record.job) {
-            if mustKeep(job), known == nil || record.endedAt != nil, entry.content == nil {
-                return .lacking
+            if mustKeep(job), known == nil || record.endedAt != nil, entry.contents == nil {
+                return .lacking(job.count)
             }
             replace(&record, by: job, at: now)
             // Otherwise members whose tombstones are gone would pass one around for ever.
@@ -130,7 +159,7 @@ struct Replica: Sendable {
                 record.copies = []
             }
         }
-        if entry.content != nil { record.isDamaged = false }
+        if entry.contents != nil { record.isDamaged = false }
         let isNewer = record.job.supersedes(job)
         // A call from or to an earlier run may be about a disk that is gone, so the job is offered
         // back. Otherwise a wiped member could keep a copy that the primary has forgotten.
@@ -142,9 +171,9 @@ struct Replica: Sendable {
             at: now
         )
         place(&record, at: now)
-        try table.save(record, content: entry.content)
+        try table.save(record, contents: entry.contents)
         if isNewer { return .newer(record.job.moved(from: now, to: .origin)) }
-        return record.isDamaged ? .lacking : .stored
+        return record.isDamaged ? .lacking(job.count) : .stored(job.count)
     }
 
     /// Whether a member that drains wants this one to tell the other replicas of a job's end.

@@ -114,7 +114,7 @@ package struct Holder: Sendable {
             let reply = try exchange.answer(call, from: member, isFull: isFull, in: &table, at: now)
             outputs.append(.answer(reply, to: ticket))
         case .reply(let reply, let member):
-            let copied = Set(try exchange.receive(reply, from: member, in: &table, at: now))
+            let copied = try exchange.receive(reply, from: member, in: &table, at: now)
             senders.note(copied: copied, at: now)
             if !members.takesJobs(member) {
                 needsSubstitutes = true
@@ -143,9 +143,9 @@ package struct Holder: Sendable {
         for (request, ticket) in Swift.exchange(&deferred, with: []) {
             try take(.request(request, ticket), diskRoom: &diskRoom, in: &table, at: now)
         }
-        for token in Swift.exchange(&undelivered, with: [])
-        where try exchange.requests.giveBack(token, in: &table, at: now) == .later {
-            undelivered.append(token)
+        if !undelivered.isEmpty {
+            let outcomes = try exchange.requests.giveBack(undelivered, in: &table, at: now)
+            undelivered = zip(undelivered, outcomes).filter { $1 == .later }.map(\.0)
         }
         if Swift.exchange(&needsSubstitutes, with: false) {
             try exchange.place(senders.uncopied, areAwaited: true, in: &table, at: now)
@@ -212,41 +212,30 @@ package struct Holder: Sendable {
     ) throws(Table.Failure) -> [JobRequests.Outcome] {
         let queue = request.queue
         let requests = exchange.requests
-        var outcomes: [JobRequests.Outcome] = []
         switch request.action {
         case .acknowledge(let tokens):
             workers.progress.finish(in: queue, at: now)
-            for token in tokens {
-                outcomes.append(try requests.acknowledge(token, in: queue, &table, at: now))
-            }
+            return try requests.acknowledge(tokens, in: queue, &table, at: now)
         case .extend(let tokens, let chosen, let worker):
             let duration: Duration =
                 chosen ?? table.tally.settings[queue]?.values?.lease ?? QueueSettings.standardLease
             workers.note(worker, of: queue, busyFor: duration, at: now)
             workers.progress.know(queue, at: now)
-            for token in tokens {
-                outcomes.append(try requests.extend(token, by: duration, in: &table, at: now))
-            }
+            return try requests.extend(tokens, by: duration, in: &table, at: now)
         case .release(let tokens, let delay, let report):
             workers.progress.move(queue, at: now)
-            for token in tokens {
-                outcomes.append(
-                    try requests.release(token, delay: delay, report, in: &table, at: now)
-                )
-            }
-        case .giveBack(let tokens):
-            for token in tokens {
-                outcomes.append(try requests.giveBack(token, in: &table, at: now))
-            }
+            return try requests.release(tokens, delay: delay, report, in: &table, at: now)
+        case .giveBack(let tokens): return try requests.giveBack(tokens, in: &table, at: now)
         case .endDead(let ids, _), .cancel(let ids), .run(let ids), .free(let ids):
+            var outcomes: [JobRequests.Outcome] = []
             for id in ids {
                 outcomes.append(try requests.steer(id, by: request.action, in: &table, at: now))
             }
             // A primary that is frozen shows only in a call.
             for case .ask(let primary) in outcomes { exchange.callSoon([primary]) }
-        default: break
+            return outcomes
+        default: return []
         }
-        return outcomes
     }
 
     private mutating func configure<Table: JobTable>(
@@ -271,7 +260,7 @@ package struct Holder: Sendable {
             return .refused(.tooManyQueues, limit: HolderLimits.queues)
         }
         try exchange.requests.store(next, of: queue, in: &table, at: now)
-        let ids: [Job.ID] = [JobIDs.settings(of: queue)]
+        let ids: [JobSeries] = [JobSeries(JobIDs.settings(of: queue))]
         senders.add(asked.ticket, of: .settings(next.values), in: queue, awaiting: ids, at: now)
         return nil
     }
@@ -296,29 +285,35 @@ package struct Holder: Sendable {
             return nil
         }
         if let count = known.jobsOfKey { return .refused(.keyReused, limit: count) }
-        var new: [NewJob] = []
-        var uncopied: [Job.ID] = []
-        for job in jobs {
-            let record = try table.record(job.id)
-            if record == nil { new.append(job) }
-            if record.map(members.isCopied) != true { uncopied.append(job.id) }
+        let series: [(ids: JobSeries, indices: Range<Int>)] = jobs.series
+        var (newJobs, bytes): (Int, Int) = (0, 0)
+        var uncopied: [JobSeries] = []
+        for (all, indices) in series {
+            for (ids, record) in try table.parts(of: all) {
+                if record.map(members.isCopied) != true { uncopied.append(ids) }
+                guard record == nil else { continue }
+                newJobs += ids.count
+                for offset in all.offsets(of: ids) {
+                    bytes += jobs[indices.lowerBound + offset].size
+                }
+            }
         }
-        if !new.isEmpty {
+        if newJobs > 0 {
             if minCopies > 1, !members.mayGetPartner(for: name, in: queue) {
                 return .refused(.tooFewHolders, limit: 0)
             }
-            let bytes = QueueRequest(.add(new, minCopies: 1), in: queue).size
             if let refusal = limits.refusal(of: bytes, in: queue, table.tally, diskRoom: diskRoom) {
                 return refusal
             }
         }
         let requests = exchange.requests
-        for job in new {
-            let options: JobOptions = job.options(over: known.settings?.values?.defaults)
-            try requests.add(job.content, as: job.id, to: queue, options, in: &table, at: now)
+        for (ids, indices) in series {
+            let options = jobs[indices.lowerBound].options(over: known.settings?.values?.defaults)
+            let contents: [JobContent] = jobs[indices].map(\.content)
+            try requests.add(contents, from: ids.start, to: queue, options, in: &table, at: now)
         }
-        let subject = WaitingSenders.Subject.jobs(isRepeated: new.count < jobs.count)
-        if uncopied.count > new.count { needsSubstitutes = true }
+        let subject = WaitingSenders.Subject.jobs(isRepeated: newJobs < jobs.count)
+        if uncopied.reduce(0, { $0 + $1.count }) > newJobs { needsSubstitutes = true }
         senders.add(asked.ticket, of: subject, in: queue, awaiting: uncopied, at: now)
         return nil
     }

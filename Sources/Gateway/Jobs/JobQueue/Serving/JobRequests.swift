@@ -35,32 +35,37 @@ package struct JobRequests: Sendable {
 
     let replica: Replica
 
-    /// Stores a job, unless its id is known; returns whether it is new.
+    /// Stores a series of jobs, except those whose id is known; returns how many are new.
     ///
-    /// It has two copies once `JobExchange.receive` has returned its id.
+    /// A job has two copies once `JobExchange.receive` has returned its id.
     @discardableResult
     package func add<Table: JobTable>(
-        _ content: JobContent,
-        as id: Job.ID,
+        _ contents: [JobContent],
+        from id: Job.ID,
         to queue: String,
         _ options: JobOptions,
         in table: inout Table,
         at now: Instant
-    ) throws(Table.Failure) -> Bool {
-        guard try table.record(id) == nil else { return false }
+    ) throws(Table.Failure) -> Int {
         let others = replica.members.holders(of: queue).filter { $0 != replica.name }
         let replicas = (others + [replica.name]).sorted()
         var record = JobRecord(
             Job(id, in: queue, options, by: replica.name, replicas: replicas, at: now)
         )
+        record.job.count = contents.count
         record.job.history.added = now
         record.copies = others.map { JobRecord.Copy(of: $0, .lacking, ownRun: nil) }
         for member in replica.substitute(for: record, at: now) {
             record.job.keep(at: Set(replicas + [member]))
             record[member] = JobRecord.Copy(of: member, .lacking, ownRun: nil)
         }
-        try table.save(record, content: content)
-        return true
+        var count: Int = 0
+        for (ids, known) in try table.parts(of: record.ids) where known == nil {
+            let offsets: Range<Int> = record.ids.offsets(of: ids)
+            try table.save(record.part(offsets), contents: Array(contents[offsets]))
+            count += ids.count
+        }
+        return count
     }
 
     /// Stores a revision of a queue's settings; any member may, because the later one wins.
@@ -71,7 +76,7 @@ package struct JobRequests: Sendable {
         at now: Instant
     ) throws(Table.Failure) {
         let id: Job.ID = JobIDs.settings(of: queue)
-        let former: JobRecord? = try table.record(id)
+        let former: JobRecord? = try table.record(JobSeries(id))
         let kept: [String] = former?.endedAt == nil ? former?.job.replicas ?? [] : []
         let partner: String? = replica.members.partner(of: replica.name, in: queue)
         let replicas = Set(
@@ -91,7 +96,7 @@ package struct JobRequests: Sendable {
         if settings.values == nil { job.finish(at: now) }
         var record = former ?? JobRecord(job)
         replica.replace(&record, by: job, at: now)
-        try table.save(record, content: JobContent([]))
+        try table.save(record, contents: [JobContent([])])
     }
 
     /// This member, and the primaries whose jobs it may take over.
@@ -114,33 +119,47 @@ package struct JobRequests: Sendable {
         for primary in served(table.tally, in: queue, at: now) {
             due += try table.due(in: queue, of: primary, by: now, limit: limit)
         }
+        due.sort { $0.job.position > $1.job.position }
         var leased: [Leased] = []
         var bytes = 0
-        for former in due.sorted(by: { $0.job.position < $1.job.position })
-        where leased.count < limit && bytes < Self.leaseBytes {
-            var record = former
+        while leased.count < limit, bytes < Self.leaseBytes, let former = due.popLast() {
+            // A lease that has run out is a failure.
+            var record = former.prefix(former.job.phase == .running ? 1 : limit - leased.count)
             if !replica.mayHandOut(record, at: now) || !replica.claim(&record, at: now) {
                 // The sweep after a start may be far from this job, whose turn has come.
                 replica.doubtCopies(of: &record)
-            } else if isReady(&record, at: now), let content = try table.checkedContent(of: &record)
+            } else if isReady(&record, at: now),
+                let contents = try table.checkedContents(of: &record, upTo: Self.leaseBytes - bytes)
             {
                 replica.change(&record, at: now) { $0.lease(for: duration, to: worker, at: now) }
-                let job = record.job
-                bytes += content.size
-                leased.append(
-                    Leased(
-                        token: LeaseToken(job: job.id, lease: job.leases, member: replica.name),
-                        attempt: job.attempt,
-                        attemptLimit: job.options.attemptLimit,
-                        content: content,
-                        age: job.history.added.map { now - $0 },
-                        duration: duration
-                    )
-                )
+                bytes += contents.reduce(0) { $0 + $1.size }
+                leased += leases(of: record.job, contents, for: duration, at: now)
             }
-            if record != former { try table.save(record) }
+            if record != former.prefix(record.job.count) { try table.save(record) }
+            if let rest = former.suffix(from: record.job.count) { due.append(rest) }
         }
         return leased
+    }
+
+    private func leases(
+        of job: Job,
+        _ contents: [JobContent],
+        for duration: Duration,
+        at now: Instant
+    )
+        -> [Leased]
+    {
+        let (ids, age): (JobSeries, Duration?) = (job.ids, job.history.added.map { now - $0 })
+        return contents.enumerated().map { offset, content in
+            Leased(
+                token: LeaseToken(job: ids[offset], lease: job.leases, member: replica.name),
+                attempt: job.attempt,
+                attemptLimit: job.options.attemptLimit,
+                content: content,
+                age: age,
+                duration: duration
+            )
+        }
     }
 
     /// False if a due job must pause after an expired lease, or becomes a dead letter.
@@ -187,125 +206,5 @@ package struct JobRequests: Sendable {
                 .filter { !members.hasJustReplied($0, at: now) }
         }
         return prospect
-    }
-
-    /// Finishes a job, also at a member that does not know it yet.
-    ///
-    /// - Returns: `outdated` if the lease was over; the job is finished all the same.
-    @discardableResult
-    package func acknowledge<Table: JobTable>(
-        _ token: LeaseToken,
-        in queue: String,
-        _ table: inout Table,
-        at now: Instant
-    ) throws(Table.Failure) -> Outcome {
-        var record = try table.record(token.job) ?? unknownRecord(of: token, in: queue, at: now)
-        let job = record.job
-        guard job.settings == nil else { return .outdated }
-        // This member may not have heard of the lease yet, and an acknowledgement may be repeated.
-        let isOver =
-            job.leases > token.lease
-            || job.leases == token.lease && (job.phase == .waiting || job.phase == .dead)
-        if job.phase != .done {
-            replica.change(&record, at: now) { $0.finish(at: now) }
-            try table.save(record)
-        }
-        return isOver ? .outdated : .changed
-    }
-
-    private func unknownRecord(of token: LeaseToken, in queue: String, at now: Instant) -> JobRecord
-    {
-        // The token is a client's text, and a tombstone would wait long for an invented member.
-        let giver = replica.members.members[token.member] == nil ? replica.name : token.member
-        let replicas = Set(replica.members.holders(of: queue) + [giver]).sorted()
-        return JobRecord(
-            Job(token.job, in: queue, JobOptions(), by: giver, replicas: replicas, at: now)
-        )
-    }
-
-    /// Lets a lease last for `duration` from now on, unless the job was given up or leased again.
-    package func extend<Table: JobTable>(
-        _ token: LeaseToken,
-        by duration: Duration,
-        in table: inout Table,
-        at now: Instant
-    ) throws(Table.Failure) -> Outcome {
-        try changeLease(token, in: &table, at: now) { $0.extendLease(to: now + duration) }
-    }
-
-    /// Ends a lease as failed; without a `delay`, the job pauses by its back-off.
-    package func release<Table: JobTable>(
-        _ token: LeaseToken,
-        delay: Duration?,
-        _ report: FailureReport = FailureReport(),
-        in table: inout Table,
-        at now: Instant
-    ) throws(Table.Failure) -> Outcome {
-        try changeLease(token, in: &table, at: now) { $0.fail(at: now, delay: delay, report) }
-    }
-
-    /// Ends a lease whose work has not begun, so that it counts as no attempt.
-    package func giveBack<Table: JobTable>(
-        _ token: LeaseToken,
-        in table: inout Table,
-        at now: Instant
-    )
-        throws(Table.Failure) -> Outcome
-    {
-        try changeLease(token, in: &table, at: now) { $0.giveBack(at: now) }
-    }
-
-    /// Lets a dead letter wait again, or with `isDiscarded` finishes it.
-    package func endDeadLetter<Table: JobTable>(
-        _ id: Job.ID,
-        isDiscarded: Bool,
-        in table: inout Table,
-        at now: Instant
-    ) throws(Table.Failure) -> Outcome {
-        // Only the primary knows that the letter was not retried meanwhile.
-        let outcome = try change(id, in: &table, at: now) { job in
-            guard job.phase == .dead else { return false }
-            if isDiscarded { job.finish(at: now, isCancelled: true) } else { job.revive(at: now) }
-            return true
-        }
-        return outcome ?? .outdated
-    }
-
-    private func changeLease<Table: JobTable>(
-        _ token: LeaseToken,
-        in table: inout Table,
-        at now: Instant,
-        _ body: (inout Job) -> Void
-    ) throws(Table.Failure) -> Outcome {
-        let outcome = try change(token.job, in: &table, at: now) { job in
-            guard job.phase == .running, job.leases == token.lease else { return false }
-            body(&job)
-            return true
-        }
-        // A job that its last primary does not know is finished, or has gone with that disk.
-        let isUnknown = token.member == replica.name || !replica.members.answers(token.member)
-        return outcome ?? (isUnknown ? .outdated : .ask(token.member))
-    }
-
-    /// Changes a job as its primary, if `body` returns true; `nil` if the job is not known.
-    func change<Table: JobTable>(
-        _ id: Job.ID,
-        in table: inout Table,
-        at now: Instant,
-        _ body: (inout Job) -> Bool
-    ) throws(Table.Failure) -> Outcome? {
-        guard var record = try table.job(id) else { return nil }
-        guard record.job.phase != .done else { return .outdated }
-        guard replica.claim(&record, at: now) else {
-            let former: JobRecord = record
-            replica.doubtCopies(of: &record)
-            if record != former { try table.save(record) }
-            return record.job.primary == replica.name ? .later : .ask(record.job.primary)
-        }
-        var job = record.job
-        guard body(&job) else { return .outdated }
-        replica.replace(&record, by: job, at: now)
-        try table.save(record)
-        return .changed
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
+package import Determinism
 
 /// A job as an operator sees it.
 package struct JobView: Equatable, Sendable {
@@ -68,11 +68,11 @@ extension JobRequests {
             }
     }
 
-    private func view<Table: JobTable>(of known: JobRecord, in table: Table, at now: Instant)
+    private func view<Table: JobTable>(of known: JobRecord, in table: inout Table, at now: Instant)
         throws(Table.Failure) -> JobView
     {
         var record = known
-        let content: JobContent? = try table.checkedContent(of: &record)
+        let content: JobContent? = try table.checkedContents(of: &record)?.first
         return JobView(
             job: record.job.moved(from: now, to: .origin),
             state: record.isDamaged ? .damaged : record.job.shownState(at: now),
@@ -84,7 +84,7 @@ extension JobRequests {
         throws(Table.Failure) -> QueueReply
     {
         guard let record = try table.job(id) else { return .jobs([], next: nil) }
-        return .jobs([try view(of: record, in: table, at: now)], next: nil)
+        return .jobs([try view(of: record, in: &table, at: now)], next: nil)
     }
 
     func list<Table: JobTable>(
@@ -104,12 +104,13 @@ extension JobRequests {
             let range = Self.range(of: [state], after: page.after, at: now)
             let primaries: [String] = served(table.tally, in: queue, at: now)
             records = try table.scheduled(in: queue, of: primaries, range, limit: page.limit)
+                .flatMap(\.singles)
         }
         var views: [JobView] = []
         var bytes = 0
         for (index, record) in records.enumerated() {
             if state == .damaged || answers(for: record, at: now) {
-                let view: JobView = try view(of: record, in: table, at: now)
+                let view: JobView = try view(of: record, in: &table, at: now)
                 bytes += (view.content?.size ?? 0) + record.job.history.errorBytes
                 views.append(view)
             }
@@ -144,11 +145,12 @@ extension JobRequests {
     ) throws(Table.Failure) -> QueueReply {
         var letters: [QueueReply.DeadLetter] = []
         var bytes = 0
-        for var record in try table.deadLetters(in: queue, after: page.after, limit: page.limit)
-        where bytes < Self.leaseBytes {
+        let records = try table.deadLetters(in: queue, after: page.after, limit: page.limit)
+        for var record in records.flatMap(\.singles) where bytes < Self.leaseBytes {
             let job: Job = record.job.moved(from: now, to: .origin)
             guard case .dead(let since) = job.state else { continue }
-            let content = hasPayloads ? try table.checkedContent(of: &record) : JobContent([])
+            let content =
+                hasPayloads ? try table.checkedContents(of: &record)?.first : JobContent([])
             let history: JobHistory = hasPayloads ? job.history : JobHistory()
             letters.append(
                 QueueReply.DeadLetter(
@@ -167,35 +169,37 @@ extension JobRequests {
     }
 
     /// Does what an operator asks for one job; `outdated` if this member knows no such job.
-    func steer<Table: JobTable>(
+    package func steer<Table: JobTable>(
         _ id: Job.ID,
         by action: QueueRequest.Action,
         in table: inout Table,
         at now: Instant
     ) throws(Table.Failure) -> Outcome {
-        if case .cancel = action { return try cancel(id, in: &table, at: now) }
-        if case .endDead(_, let isDiscarded) = action {
-            return try endDeadLetter(id, isDiscarded: isDiscarded, in: &table, at: now)
+        guard let record = try table.job(id), record.job.phase != .done else { return .outdated }
+        if case .cancel = action {
+            try cancel(record, in: &table, at: now)
+            return .changed
         }
-        let outcome: Outcome? = try change(id, in: &table, at: now) { job in
+        // Also a dead letter is ended by its primary, which alone knows that it was not retried.
+        return try change(record, in: &table, at: now) { job in
             switch (action, job.shownState(at: now)) {
             case (.run, .delayed): job.change(to: .waiting(due: now))
             case (.free, .running): job.fail(at: now, delay: .zero, .freed)
+            case (.endDead(_, isDiscarded: true), .dead): job.finish(at: now, isCancelled: true)
+            case (.endDead(_, isDiscarded: false), .dead): job.revive(at: now)
             default: return false
             }
             return true
         }
-        return outcome ?? .outdated
     }
 
     /// Any replica may finish a job, so that none runs it for want of its primary.
-    private func cancel<Table: JobTable>(_ id: Job.ID, in table: inout Table, at now: Instant)
-        throws(Table.Failure) -> Outcome
+    private func cancel<Table: JobTable>(_ known: JobRecord, in table: inout Table, at now: Instant)
+        throws(Table.Failure)
     {
-        guard var record = try table.job(id), record.job.phase != .done else { return .outdated }
+        var record: JobRecord = known
         replica.change(&record, at: now) { $0.finish(at: now, isCancelled: true) }
         try table.save(record)
-        return .changed
     }
 
     func cutoff(at time: Instant) -> JobPurge.Cutoff { .init(run: replica.run, time: time) }
@@ -220,10 +224,13 @@ extension JobRequests {
         {
             let isCounted = answers(for: record, at: now)
             guard isCounted || purge.includesCopies else { continue }
-            _ = try cancel(record.job.id, in: &table, at: now)
-            count += isCounted ? 1 : 0
+            try cancel(record, in: &table, at: now)
+            count += isCounted ? record.job.count : 0
         }
-        return .purged(count, next: page.count < limit ? nil : page.last?.job.position)
+        return .purged(
+            count,
+            next: page.jobCount < limit ? nil : page.last?.singles.last?.job.position
+        )
     }
 }
 
@@ -238,6 +245,6 @@ extension JobTable {
         for primary in primaries {
             all += try scheduled(in: queue, of: primary, range, limit: limit)
         }
-        return Array(all.sorted { $0.job.position < $1.job.position }.prefix(limit))
+        return all.sorted { $0.job.position < $1.job.position }.prefix(jobs: limit)
     }
 }

@@ -13,7 +13,7 @@ struct WaitingSenders: Sendable {
         let ticket: Holder.Ticket
         let queue: String
         let subject: Subject
-        var uncopied: [Job.ID]
+        var uncopied: [JobSeries]
         /// Moves on while copies are made, up to `latest`.
         var end: Instant
         let latest: Instant
@@ -25,13 +25,13 @@ struct WaitingSenders: Sendable {
     private var senders: [Sender] = []
 
     var nextDeadline: Instant? { senders.lazy.map(\.end).min() }
-    var uncopied: [Job.ID] { senders.flatMap(\.uncopied) }
+    var uncopied: [JobSeries] { senders.flatMap(\.uncopied) }
 
     mutating func add(
         _ ticket: Holder.Ticket,
         of subject: Subject,
         in queue: String,
-        awaiting ids: [Job.ID],
+        awaiting ids: [JobSeries],
         at now: Instant
     ) {
         senders.append(
@@ -46,9 +46,13 @@ struct WaitingSenders: Sendable {
         )
     }
 
-    mutating func note(copied: Set<Job.ID>, at now: Instant) {
-        for index in senders.indices where !copied.isEmpty {
-            senders[index].uncopied.removeAll(where: copied.contains)
+    mutating func note(copied: [JobSeries], at now: Instant) {
+        guard !copied.isEmpty, !senders.isEmpty else { return }
+        let ids = Set<Job.ID>(copied.flatMap(\.ids))
+        for index in senders.indices {
+            senders[index].uncopied = senders[index].uncopied.flatMap {
+                $0.parts { !ids.contains($0) }
+            }
             senders[index].end = min(now + Self.copyTimeout, senders[index].latest)
         }
     }

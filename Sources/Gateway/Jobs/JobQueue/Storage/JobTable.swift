@@ -2,7 +2,7 @@
 
 package import Determinism
 
-/// What one member stores of a job: the job, and who else has it.
+/// What one member stores of a job or a series: the job, and who else has it.
 package struct JobRecord: Equatable, Sendable {
     /// Another member that has the job, or must get it.
     package struct Copy: Equatable, Sendable {
@@ -130,17 +130,19 @@ package struct JobRange: Sendable {
 /// The jobs on one member's disk.
 ///
 /// Each call of `JobExchange` is within one transaction. The exchange keeps no job in memory, and
-/// every query has a limit, so a backlog costs only disk. Reading may fill a cache.
+/// every query has a limit, so a backlog costs only disk. Limits count jobs, and a query cuts the
+/// records that it returns as it needs. Reading may fill a cache.
 package protocol JobTable {
     associatedtype Failure: Error
 
-    /// Counts every record; `save` and `removeTombstones` keep it true.
+    /// Counts every job; `save` and `removeTombstones` keep it true.
     var tally: JobTally { get set }
 
-    mutating func record(_ id: Job.ID) throws(Failure) -> JobRecord?
-    /// Returns what is stored, also if it is damaged.
-    func content(_ id: Job.ID) throws(Failure) -> JobContent?
-    /// The records above an id, in the order of their ids.
+    /// The record of the first of these jobs, with as many of the others as share it.
+    mutating func record(_ ids: JobSeries) throws(Failure) -> JobRecord?
+    /// Returns what is stored for each job of a record, also if it is damaged.
+    mutating func contents(_ ids: JobSeries) throws(Failure) -> [JobContent?]
+    /// The records that end above an id, in that order; the last one may exceed the limit.
     mutating func records(after id: Job.ID?, limit: Int) throws(Failure) -> [JobRecord]
     /// The scheduled jobs of a primary that are due, the earliest first.
     mutating func due(in queue: String, of primary: String, by now: Instant, limit: Int)
@@ -164,28 +166,66 @@ package protocol JobTable {
     /// No tombstone is to be removed earlier.
     func nextRemoval() throws(Failure) -> Instant?
 
-    /// Inserts or replaces a record; a tombstone loses its content.
+    /// Gives jobs a record, and cuts them out of their former ones; a tombstone loses its contents.
     ///
     /// A restart may lose a change that leaves the job as it is.
     ///
-    /// - `content`: for a record that has none yet, or had a damaged one.
-    mutating func save(_ record: JobRecord, content: JobContent?) throws(Failure)
+    /// - `contents`: one for each job, if they have none yet, or had a damaged one.
+    mutating func save(_ record: JobRecord, contents: [JobContent]?) throws(Failure)
     /// Deletes tombstones whose `removal` has come.
     mutating func removeTombstones(by now: Instant, limit: Int) throws(Failure)
 }
 
 extension JobTable {
-    mutating func save(_ record: JobRecord) throws(Failure) { try save(record, content: nil) }
+    mutating func save(_ record: JobRecord) throws(Failure) { try save(record, contents: nil) }
 
     /// The record of a job; a client may also name the id of a queue's settings.
     mutating func job(_ id: Job.ID) throws(Failure) -> JobRecord? {
-        try record(id).flatMap { $0.job.settings == nil ? $0 : nil }
+        try record(JobSeries(id)).flatMap { $0.job.settings == nil ? $0 : nil }
     }
 
-    /// Returns a content that has passed its check, or else marks the record as damaged.
-    func checkedContent(of record: inout JobRecord) throws(Failure) -> JobContent? {
+    /// Cuts a series where its records end; jobs that are not known have none.
+    package mutating func parts(of ids: JobSeries) throws(Failure)
+        -> [(ids: JobSeries, record: JobRecord?)]
+    {
+        var parts: [(ids: JobSeries, record: JobRecord?)] = []
+        var (done, offset): (Int, Int) = (0, 0)
+        while offset < ids.count {
+            guard let record = try record(ids.part(offset..<ids.count)) else {
+                offset += 1
+                continue
+            }
+            if done < offset { parts.append((ids.part(done..<offset), nil)) }
+            parts.append((record.ids, record))
+            offset += record.job.count
+            done = offset
+        }
+        if done < offset { parts.append((ids.part(done..<offset), nil)) }
+        return parts
+    }
+
+    mutating func records(of ids: JobSeries) throws(Failure) -> [JobRecord] {
+        try parts(of: ids).compactMap(\.record)
+    }
+
+    /// Cuts the record to its first jobs whose contents pass their check, and returns those.
+    ///
+    /// If the very first fails, the record becomes that job alone, and is marked as damaged.
+    ///
+    /// - `bytes`: the record also ends with the content that reaches this size.
+    mutating func checkedContents(of record: inout JobRecord, upTo bytes: Int = .max)
+        throws(Failure) -> [JobContent]?
+    {
         guard record.endedAt == nil, !record.isDamaged else { return nil }
-        if let content = try content(record.job.id), content.isIntact { return content }
+        var intact: [JobContent] = []
+        var left: Int = bytes
+        for content in try contents(record.ids) {
+            guard left > 0, let content, content.isIntact else { break }
+            intact.append(content)
+            left -= content.size
+        }
+        record.job.cut(to: 0..<max(1, intact.count))
+        guard intact.isEmpty else { return intact }
         record.isDamaged = true
         record.offerAgain()
         return nil
@@ -197,6 +237,6 @@ extension JobTable {
             try records(after: id.belowKey, limit: 1).first?.job.id.reusesKey(of: id) == true
         else { return nil }
         let stored: [JobRecord] = try records(after: id.belowKey, limit: QueueRequest.addLimit)
-        return stored.last { $0.job.id.reusesKey(of: id) }.map { $0.job.id.line + 1 }
+        return stored.last { $0.job.id.reusesKey(of: id) }.map { $0.ids.end.line + 1 }
     }
 }

@@ -4,7 +4,7 @@ import Determinism
 
 /// The sums over the records of a `JobTable`, so that no decision needs a walk through a backlog.
 package struct JobTally: Sendable {
-    /// A record, and the size of its content.
+    /// A record, and the size of its contents.
     package typealias Entry = (record: JobRecord, bytes: Int)
 
     /// Another replica that has a job's payload, or that the sender still waits for.
@@ -34,9 +34,9 @@ package struct JobTally: Sendable {
     /// The number of jobs of each primary.
     package private(set) var primaries: [String: Int] = [:]
     package private(set) var bytes: Int = 0
-    /// For each member, the records with a copy there that is not current.
+    /// For each member, the jobs with a copy there that is not current.
     package private(set) var unsent: [String: Int] = [:]
-    /// The tombstones that remember an idempotency key.
+    /// The finished jobs that remember an idempotency key.
     package private(set) var keys: Int = 0
     /// The settings of each queue, also those of tombstones.
     private(set) var settings: [String: StoredSettings] = [:]
@@ -58,8 +58,9 @@ package struct JobTally: Sendable {
     /// Whether a change of the members has nothing to move.
     package var isEmpty: Bool { primaries.isEmpty && unsent.isEmpty && keys == 0 }
 
+    /// Both entries must be of the same jobs.
     package mutating func replace(_ former: Entry?, by next: Entry?) {
-        // Each job is saved six times, and most of these change few sums.
+        // Each record is saved six times, and most of these change few sums.
         if let next { countUnsent(of: next.record, beyond: former?.record, by: 1) }
         if let former { countUnsent(of: former.record, beyond: next?.record, by: -1) }
         if let former, let next, former.bytes == next.bytes,
@@ -105,7 +106,7 @@ package struct JobTally: Sendable {
     {
         for copy in record.copies
         where record.isUnsent(copy) && other?.isUnsent(to: copy.member) != true {
-            unsent.add(sign, to: copy.member)
+            unsent.add(sign * record.job.count, to: copy.member)
         }
     }
 
@@ -118,14 +119,15 @@ package struct JobTally: Sendable {
 
     private mutating func count(_ entry: Entry, by sign: Int) {
         let record = entry.record
-        if record.remembersKey { keys += sign }
+        let jobs: Int = sign * record.job.count
+        if record.remembersKey { keys += jobs }
         guard record.endedAt == nil else { return }
-        primaries.add(sign, to: record.job.primary)
+        primaries.add(jobs, to: record.job.primary)
         guard record.job.settings == nil else { return }
-        let size = sign * (entry.bytes + record.job.history.errorBytes + Self.bytesOfJob)
+        let size = sign * entry.bytes + jobs * (record.job.history.errorBytes + Self.bytesOfJob)
         bytes += size
         if record.isScheduled { changedQueues.insert(record.job.queue) }
-        guard queues[record.job.queue, default: []].count(record, by: sign, bytes: size) else {
+        guard queues[record.job.queue, default: []].count(record, by: jobs, bytes: size) else {
             return
         }
         queues[record.job.queue] = nil
@@ -155,7 +157,7 @@ extension JobRecord {
 
 extension [JobTally.Group] {
     /// Returns whether no group is left.
-    fileprivate mutating func count(_ record: JobRecord, by sign: Int, bytes: Int) -> Bool {
+    fileprivate mutating func count(_ record: JobRecord, by jobs: Int, bytes: Int) -> Bool {
         let job = record.job
         let partners = record.partners
         let index =
@@ -164,10 +166,10 @@ extension [JobTally.Group] {
         if index == endIndex {
             append(JobTally.Group(primary: job.primary, partners: partners))
         }
-        self[index].jobs += sign
-        self[index].scheduled += record.isScheduled ? sign : 0
-        self[index].dead += job.phase == .dead ? sign : 0
-        self[index].failing += job.isFailing ? sign : 0
+        self[index].jobs += jobs
+        self[index].scheduled += record.isScheduled ? jobs : 0
+        self[index].dead += job.phase == .dead ? jobs : 0
+        self[index].failing += job.isFailing ? jobs : 0
         self[index].bytes += bytes
         if self[index].jobs == 0 { remove(at: index) }
         return isEmpty

@@ -2,7 +2,7 @@
 
 package import Determinism
 
-/// A job of a queue without its payload, as all members that keep it have it.
+/// A job of a queue without its payload, as all members that keep it have it; or a `JobSeries`.
 ///
 /// Only the job's *primary* changes it, and each change raises `version`. Any member may finish it.
 /// docs/internals/job-queue.md has the rules.
@@ -29,7 +29,10 @@ package struct Job: Equatable, Sendable {
         case waiting, running, dead, done
     }
 
-    package let id: ID
+    /// That of the first job.
+    package private(set) var id: ID
+    /// The equal jobs that this value stands for.
+    package var count: Int = 1
     package let queue: String
     package let options: JobOptions
     package var state: State
@@ -64,6 +67,20 @@ package struct Job: Equatable, Sendable {
         state = .waiting(due: now + options.delay)
         expiry = now + options.delay + options.ttl
         self.replicas = replicas
+    }
+
+    package var ids: JobSeries { JobSeries(id, count: count) }
+
+    /// Keeps only the jobs at these offsets.
+    package mutating func cut(to offsets: Range<Int>) {
+        id = ids[offsets.lowerBound]
+        count = offsets.count
+    }
+
+    func part(_ offsets: Range<Int>) -> Job {
+        var part: Job = self
+        part.cut(to: offsets)
+        return part
     }
 
     package var phase: Phase {
@@ -138,6 +155,8 @@ package struct Job: Equatable, Sendable {
     }
 
     /// Ends a lease that has failed at `time`; without a `delay`, the job pauses by its back-off.
+    ///
+    /// This must be a single job, since the pause depends on its id.
     mutating func fail(at time: Instant, delay: Duration? = nil, _ report: FailureReport) {
         history.noteFailure(report, of: attempt, at: time)
         guard attempt < options.attemptLimit, !report.isFinal else {

@@ -37,8 +37,7 @@ package enum JobIDs {
     }
 
     private static func series(_ count: Int, from first: Job.ID, for queue: String) -> [Job.ID] {
-        let start = first | mark(of: queue)
-        return (0..<count).map { start + Job.ID($0) << 24 }
+        JobSeries(first | mark(of: queue), count: count).ids
     }
 
     fileprivate static func mark(of queue: String) -> Job.ID {
@@ -52,7 +51,7 @@ extension Job.ID {
     /// The id below all ids that have this id's key.
     var belowKey: Job.ID { (self >> 64) << 64 - 1 }
 
-    /// The place in its request of a job with a key, from 0.
+    /// The job's place in its request, from 0.
     var line: Int { Int((self >> 24) & 0xFFFF) }
 
     /// Whether both ids were made from one key, but for other payloads.
@@ -61,6 +60,8 @@ extension Job.ID {
     }
 
     package func isOf(queue: String) -> Bool { self & 0xFF_FFFF == JobIDs.mark(of: queue) }
+
+    package func isOfSameQueue(as other: Job.ID) -> Bool { (self ^ other) & 0xFF_FFFF == 0 }
 
     /// 32 hexadecimal digits.
     package var jobText: String {

@@ -12,57 +12,81 @@ struct JobMemory: Sendable {
 
     var tally = JobTally()
     var unsent: [String: UnsentJobs] = [:]
-    private var lastPayload: Int64
-    /// Ids that have no row; the jobs of one request lie in one such gap.
-    var gap: Range<Job.ID> = 0..<0
-    /// The latest rows; a job is read six times within a moment.
+    /// See `JobPayloads.lastNumber`.
+    var lastPayload: Int64
+    /// The ids of one queue that have no row; the jobs of one request lie in one such gap.
+    private var gap: Range<Job.ID> = 0..<0
+    /// The latest rows, by their first and last ids; each is read six times within a moment.
     private var newer: [Job.ID: JobRow] = [:]
     private var older: [Job.ID: JobRow] = [:]
-    /// Rows in which only the news of their copies is not on the disk yet.
+    /// The very last, which is also found by the ids within it.
+    private var latest: JobRow?
+    /// Rows in which only the news of their copies is not on the disk yet, by their last id.
     ///
     /// Most are soon written anyway. If the process ends first, their jobs are offered again.
     private(set) var unwritten: [Job.ID: JobRow] = [:]
-    /// The changes since the last commit.
-    private var changes: [(former: JobRow?, next: JobRow?)] = []
+    /// The changes since the last commit; a cut has changed no sum.
+    private var changes: [(former: JobRow?, next: JobRow?, isCut: Bool)] = []
 
     init(lastPayload: Int64) { self.lastPayload = lastPayload }
 
-    func recent(_ id: Job.ID) -> JobRow? { newer[id] ?? older[id] ?? unwritten[id] }
+    func recent(_ id: Job.ID) -> JobRow? {
+        latest?.ids.contains(id) == true ? latest : newer[id] ?? older[id] ?? unwritten[id]
+    }
+
+    func isAbsent(_ id: Job.ID) -> Bool {
+        gap.contains(id) && id.isOfSameQueue(as: gap.lowerBound)
+    }
+
+    /// Notes that no row has `id`, or a later one of its queue below `end`.
+    mutating func noteGap(from id: Job.ID, to end: Job.ID) { gap = id..<max(id, end) }
 
     mutating func remember(_ row: JobRow) {
-        guard row.isSmall else {
-            newer[row.record.job.id] = nil
-            older[row.record.job.id] = nil
-            return
-        }
+        guard row.isSmall else { return forget(row) }
         if newer.count >= Self.cacheLimit {
             swap(&newer, &older)
             newer.removeAll(keepingCapacity: true)
         }
-        newer[row.record.job.id] = row
+        latest = row
+        newer[row.ids.start] = row
+        if row.ids.count > 1 { newer[row.ids.end] = row }
     }
 
-    mutating func takePayloadNumber() -> Int64 {
-        lastPayload += 1
-        return lastPayload
+    private mutating func forget(_ row: JobRow) {
+        latest = nil
+        for id in [row.ids.start, row.ids.end] { (newer[id], older[id]) = (nil, nil) }
     }
 
+    /// Both rows must be of the same jobs.
+    ///
     /// - `isWritten`: whether the table has `next`.
     mutating func replace(_ former: JobRow?, by next: JobRow?, isWritten: Bool = true) {
-        guard let id = (next ?? former)?.record.job.id else { return }
-        changes.append((former, next))
-        if !isWritten || !unwritten.isEmpty { unwritten[id] = isWritten ? nil : next }
+        guard let row = next ?? former else { return }
+        changes.append((former, next, false))
+        if !isWritten || !unwritten.isEmpty { unwritten[row.ids.end] = isWritten ? nil : next }
         guard former !== next else { return }
         tally.replace(former?.entry, by: next?.entry)
-        guard let next else {
-            newer[id] = nil
-            older[id] = nil
-            return
+        guard let next else { return forget(row) }
+        list(next)
+        guard former == nil, gap.overlaps(next.ids.start...next.ids.end) else { return }
+        let following: Job.ID = next.ids.end &+ JobSeries.step
+        gap = isAbsent(following) ? following..<gap.upperBound : 0..<0
+    }
+
+    /// Replaces a row by its parts, which the caller must all write.
+    mutating func cut(_ row: JobRow, into parts: [JobRow]) {
+        changes.append((row, nil, true))
+        unwritten[row.ids.end] = nil
+        for part in parts {
+            changes.append((nil, part, true))
+            list(part)
         }
-        remember(next)
-        if gap.contains(id) { gap = id + 1..<gap.upperBound }
-        for copy in next.record.copies where next.record.isUnsent(copy) {
-            unsent[copy.member, default: UnsentJobs()].add(id, isNew: copy.ownRun == nil)
+    }
+
+    private mutating func list(_ row: JobRow) {
+        remember(row)
+        for copy in row.record.copies where row.record.isUnsent(copy) {
+            unsent[copy.member, default: UnsentJobs()].add(row.ids.start, isNew: copy.ownRun == nil)
         }
     }
 
@@ -72,18 +96,19 @@ struct JobMemory: Sendable {
     }
 
     mutating func rollBack() {
-        for (former, next) in changes.reversed() {
-            tally.replace(next?.entry, by: former?.entry)
-            if let id = (next ?? former)?.record.job.id { unwritten[id] = former }
+        for (former, next, isCut) in changes.reversed() {
+            if !isCut { tally.replace(next?.entry, by: former?.entry) }
+            if let id = (next ?? former)?.ids.end { unwritten[id] = former }
         }
         changes = []
         gap = 0..<0
         newer = [:]
         older = [:]
+        latest = nil
     }
 }
 
-/// The jobs that may have to be sent to one member, in the order in which they should be.
+/// The first ids of the rows that may have to be sent to one member, in the order of sending.
 ///
 /// It spares the table an index that each change would write twice. It may list jobs that are sent,
 /// and lack others; `JobRows` then searches the table.
@@ -103,6 +128,8 @@ struct UnsentJobs: Sendable {
         }
         if isNew { new.append(id) } else { changed.append(id) }
     }
+
+    mutating func putBack(_ id: Job.ID) { if listed.insert(id).inserted { new.prepend(id) } }
 
     mutating func takeFirst() -> Job.ID? {
         (new.popFirst() ?? changed.popFirst()).flatMap { listed.remove($0) }

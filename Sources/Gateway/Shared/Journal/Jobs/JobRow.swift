@@ -5,32 +5,9 @@ import JobQueue
 
 /// A row of the table `job`; a class, because copies of its 250 bytes took a tenth of a job's time.
 ///
-/// The column `record` has all of a job but its payload. The other columns repeat what is searched.
+/// The column `record` has all of a job or a series but the contents. The other columns repeat what
+/// is searched; `id` is that of the last job, so that the first row from an id on may have it.
 final class JobRow: Sendable {
-    /// A `JobContent` as it is stored.
-    struct Content: Sendable {
-        enum Place: Sendable {
-            case inline([UInt8])
-            /// In the table `job_payload`, so that a lease does not write it again.
-            case apart(number: Int64, size: Int)
-        }
-
-        let place: Place
-        let checksum: UInt32?
-        let attributeBytes: Int
-
-        /// Takes the stored bytes apart.
-        func whole(_ bytes: [UInt8]) -> JobContent {
-            let count: Int = min(max(0, attributeBytes), bytes.count)
-            let payload: [UInt8] = count == 0 ? bytes : Array(bytes.dropLast(count))
-            return JobContent(
-                payload,
-                encodedAttributes: Array(bytes.suffix(count)),
-                checksum: checksum
-            )
-        }
-    }
-
     /// Part of format 6.
     static let tables: String = """
         CREATE TABLE job (
@@ -48,30 +25,40 @@ final class JobRow: Sendable {
         ALTER TABLE job ADD COLUMN checksum INTEGER NOT NULL DEFAULT -1;
         ALTER TABLE job ADD COLUMN attribute_bytes INTEGER NOT NULL DEFAULT 0;
         """
-    /// Bytes of the largest content in the row; SQLite gives a row above 1,000 a page of its own.
-    static let inlineLimit: Int = 512
+    /// Format 9: a row may stand for several jobs, whose contents are in a `ContentBundle`.
+    static let seriesColumns: String = """
+        ALTER TABLE job ADD COLUMN jobs INTEGER NOT NULL DEFAULT 1;
+        ALTER TABLE job ADD COLUMN bundle_offset INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE job ADD COLUMN bundle_jobs INTEGER NOT NULL DEFAULT 0;
+        DROP INDEX job_due;
+        CREATE INDEX job_due ON job (queue, primary_member, due, state, id, jobs)
+            WHERE due IS NOT NULL;
+        """
 
     /// What `init(_:)` reads.
     static let select: String =
-        "SELECT record, review, size, payload_number, payload, checksum, attribute_bytes FROM job "
+        "SELECT record, review, size, payload_number, payload, checksum, attribute_bytes, "
+        + "bundle_offset, bundle_jobs FROM job "
     /// Both take what `bind` adds.
     static let insert: String =
-        "INSERT OR FAIL INTO job VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
+        "INSERT OR FAIL INTO job VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
     static let update: String = """
         UPDATE OR FAIL job SET queue = ?2, primary_member = ?3, state = ?4, due = ?5, review = ?6,
             record = ?7, size = ?8, payload_number = ?9, payload = ?10, checksum = ?11,
-            attribute_bytes = ?12 WHERE id = ?1
+            attribute_bytes = ?12, jobs = ?13, bundle_offset = ?14, bundle_jobs = ?15 WHERE id = ?1
         """
 
     let record: JobRecord
+    let ids: JobSeries
     /// `nil` in a tombstone.
-    let content: Content?
+    let contents: StoredContents?
     /// When a tombstone is looked at; never later than its `removal`.
     let review: Instant?
 
-    init(_ record: JobRecord, _ content: Content?, review: Instant?) {
+    init(_ record: JobRecord, _ contents: StoredContents?, review: Instant?) {
+        ids = record.ids
         self.record = record
-        self.content = content
+        self.contents = contents
         self.review = review
     }
 
@@ -83,49 +70,66 @@ final class JobRow: Sendable {
             self.init(record, nil, review: Instant(nanoseconds: try row.integer(1)))
             return
         }
-        let size = try row.count(2)
-        let place: Content.Place =
-            size > Self.inlineLimit
-            ? .apart(number: try row.integer(3), size: size) : .inline(try row.bytes(4))
-        let checksum = UInt32(exactly: try row.integer(5))
-        let content = Content(place: place, checksum: checksum, attributeBytes: try row.count(6))
-        self.init(record, content, review: nil)
+        self.init(record, try Self.contents(of: record.ids, in: row), review: nil)
     }
 
-    var size: Int {
-        switch content?.place {
-        case nil: 0
-        case .inline(let bytes): bytes.count
-        case .apart(_, let size): size
+    private static func contents(of ids: JobSeries, in row: CurrentRow) throws(StorageFailure)
+        -> StoredContents
+    {
+        let (size, offset, total) = (try row.count(2), try row.count(7), try row.count(8))
+        guard (0...JobSeries.limit).contains(total), (0...max(1, total)).contains(offset),
+            offset + ids.count <= max(1, total)
+        else { throw .malformed("a job is not in its bundle") }
+        guard total == 0 else {
+            return .bundled(number: try row.integer(3), size: size, offset: offset, total: total)
         }
+        let single = StoredContents.Single(
+            checksum: UInt32(exactly: try row.integer(5)),
+            attributeBytes: try row.count(6)
+        )
+        return size > StoredContents.inlineLimit
+            ? .apart(number: try row.integer(3), size: size, single)
+            : .inline(try row.bytes(4), single)
     }
 
     /// Whether the row may stay in memory, where thousands with long errors would take too much.
     var isSmall: Bool { record.job.history.failures.reduce(0) { $0 + $1.error.utf8.count } <= 256 }
 
-    var entry: JobTally.Entry { (record, size) }
+    var entry: JobTally.Entry { (record, contents?.size ?? 0) }
 
     func bind(_ parameters: inout StatementParameters) {
-        parameters.add(id: record.job.id)
+        parameters.add(id: ids.end)
         parameters.add(name: record.job.queue)
         parameters.add(name: record.job.primary)
         parameters.add(count: record.job.phase.rawValue)
         parameters.add(time: record.isScheduled ? record.job.turn : nil)
         parameters.add(time: review)
         parameters.add(bytes: record.bytes)
-        parameters.add(count: size)
-        if case .apart(let number, _) = content?.place {
-            parameters.add(integer: number)
-        } else {
+        parameters.add(count: contents?.size ?? 0)
+        var single: StoredContents.Single?
+        var bundle: (offset: Int, total: Int) = (0, 0)
+        switch contents {
+        case nil:
             parameters.addNull()
-        }
-        if case .inline(let bytes) = content?.place {
+            parameters.addNull()
+        case .inline(let bytes, let own):
+            parameters.addNull()
             parameters.add(bytes: bytes)
-        } else {
+            single = own
+        case .apart(let number, _, let own):
+            parameters.add(integer: number)
             parameters.addNull()
+            single = own
+        case .bundled(let number, _, let offset, let total):
+            parameters.add(integer: number)
+            parameters.addNull()
+            bundle = (offset, total)
         }
-        parameters.add(integer: content?.checksum.map(Int64.init) ?? -1)
-        parameters.add(count: content?.attributeBytes ?? 0)
+        parameters.add(integer: single?.checksum.map(Int64.init) ?? -1)
+        parameters.add(count: single?.attributeBytes ?? 0)
+        parameters.add(count: ids.count)
+        parameters.add(count: bundle.offset)
+        parameters.add(count: bundle.total)
     }
 }
 
@@ -135,4 +139,21 @@ extension StatementParameters {
     fileprivate mutating func add(time: Instant?) {
         if let time { add(integer: time.nanoseconds) } else { addNull() }
     }
+}
+
+extension CurrentRow {
+    func id(_ column: Int) throws(StorageFailure) -> Job.ID {
+        let bytes = UnsafeRawBufferPointer(try blob(column))
+        guard bytes.count == 16 else { throw .wrongKind(in: column) }
+        return Job.ID(bigEndian: bytes.loadUnaligned(as: Job.ID.self))
+    }
+}
+
+extension StoredValue {
+    /// `nil` is below every id.
+    static func id(_ id: Job.ID?) -> StoredValue {
+        .bytes(id.map { id in withUnsafeBytes(of: id.bigEndian) { [UInt8]($0) } } ?? [])
+    }
+
+    static func instant(_ time: Instant?) -> StoredValue { .time(time?.nanoseconds) }
 }

@@ -12,10 +12,11 @@ package struct JobRows: JobTable {
 
     /// Rows that `JobMemory.unwritten` may have.
     private static let unwrittenLimit: Int = 16_384
-    /// Rows that one search for unsent records reads.
+    /// Jobs that one search for unsent records reads.
     private static let searchLimit: Int = 4_000
 
     private let connection: Connection
+    private var payloads: JobPayloads
     var memory: JobMemory
     /// Finished jobs whose idempotency key is remembered; beyond, the oldest are forgotten early.
     var keyLimit: Int = 1_000_000
@@ -24,6 +25,7 @@ package struct JobRows: JobTable {
     init(_ connection: Connection, memory: consuming JobMemory?) throws(StorageFailure) {
         self.connection = connection
         if let memory {
+            payloads = JobPayloads(connection, lastNumber: memory.lastPayload)
             self.memory = memory
             return
         }
@@ -33,6 +35,7 @@ package struct JobRows: JobTable {
             counted.tally.replace(nil, by: try JobRow(row).entry)
             return true
         }
+        payloads = JobPayloads(connection, lastNumber: counted.lastPayload)
         self.memory = counted
     }
 
@@ -43,47 +46,52 @@ package struct JobRows: JobTable {
 
     // MARK: Reading
 
-    package mutating func record(_ id: Job.ID) throws(Failure) -> JobRecord? { try row(id)?.record }
+    package mutating func record(_ ids: JobSeries) throws(Failure) -> JobRecord? {
+        guard let row = try row(ids.start) else { return nil }
+        let first: Int = row.ids.offset(above: ids.start) - 1
+        return row.record.part(first..<min(row.ids.count, first + ids.count))
+    }
 
+    /// The row that has a job.
+    ///
+    /// A made-up token of another queue can leave a tombstone amid a series, which is passed over.
     private mutating func row(_ id: Job.ID) throws(Failure) -> JobRow? {
-        guard !memory.gap.contains(id) else { return nil }
+        guard !memory.isAbsent(id) else { return nil }
         if let known = memory.recent(id) { return known }
-        let next = try rows("WHERE id >= ? ORDER BY id LIMIT 1", [.id(id)]).first
-        guard let next, next.record.job.id == id else {
-            memory.gap = id..<(next?.record.job.id ?? .max)
+        let reach: Job.ID = JobSeries.step * Job.ID(JobSeries.limit)
+        let next: JobRow? = try rows(
+            "WHERE id >= ?1 AND (substr(id, 14) = substr(?1, 14) OR id > ?2) ORDER BY id",
+            [.id(id), .id(min(id, .max - reach) + reach)],
+            jobs: 1
+        ).first
+        guard let next, next.ids.contains(id) else {
+            let isOwn: Bool = next?.ids.end.isOfSameQueue(as: id) == true
+            memory.noteGap(
+                from: id,
+                to: next.map { isOwn ? $0.ids.start : $0.ids.end - reach } ?? .max
+            )
             return nil
         }
         memory.remember(next)
         return next
     }
 
-    package func content(_ id: Job.ID) throws(Failure) -> JobContent? {
-        let row =
-            if let known = memory.recent(id) { known } else {
-                try rows("WHERE id = ?", [.id(id)]).first
-            }
-        guard let content = row?.content else { return nil }
-        switch content.place {
-        case .inline(let bytes): return content.whole(bytes)
-        case .apart(let number, _):
-            let sql = "SELECT payload FROM job_payload WHERE number = ?"
-            return try values(sql, [.integer(number)]) { row throws(StorageFailure) in
-                content.whole(try row.bytes(0))
-            }.first
+    package mutating func contents(_ ids: JobSeries) throws(Failure) -> [JobContent?] {
+        guard let row = try row(ids.start), let stored = row.contents else { return [] }
+        return try withPayloads { payloads throws(StorageFailure) in
+            try payloads.read(row.ids.offsets(of: ids), of: stored)
         }
     }
 
     package mutating func records(after id: Job.ID?, limit: Int) throws(Failure) -> [JobRecord] {
-        try rows("WHERE id > ? ORDER BY id LIMIT ?", [.id(id), .count(limit)]).map(\.record)
+        try rows("WHERE id > ? ORDER BY id", [.id(id)], jobs: limit).map(\.record)
     }
 
     package mutating func due(in queue: String, of primary: String, by now: Instant, limit: Int)
         throws(Failure) -> [JobRecord]
     {
-        try records(
-            "due <= ? ORDER BY due LIMIT ?",
-            [.name(queue), .name(primary), .instant(now), .count(limit)]
-        )
+        let values: [StoredValue] = [.name(queue), .name(primary), .instant(now)]
+        return try scheduled("due <= ? ORDER BY due", values, jobs: limit).prefix(jobs: limit)
     }
 
     package mutating func scheduled(
@@ -95,26 +103,33 @@ package struct JobRows: JobTable {
         throws(Failure) -> [JobRecord]
     {
         let after: JobPosition = range.after
-        return try records(
+        return try scheduled(
             "due IS NOT NULL AND (due, state, id) > (?, ?, ?) AND due <= ? "
-                + "AND state BETWEEN ? AND ? ORDER BY due, state, id LIMIT ?",
+                + "AND state BETWEEN ? AND ? ORDER BY due, state, id",
             [
                 .name(queue), .name(primary), .instant(after.turn), .count(after.phase.rawValue),
                 .id(after.id), .instant(range.dueBy), .count((range.phase ?? .waiting).rawValue),
-                .count((range.phase ?? .running).rawValue), .count(limit),
-            ]
+                .count((range.phase ?? .running).rawValue),
+            ],
+            jobs: limit + JobSeries.limit - 1
         )
+        .compactMap {
+            $0.job.position > after ? $0 : $0.suffix(from: $0.ids.offset(above: after.id))
+        }
+        .prefix(jobs: limit)
     }
 
     /// Finds ids in the index of the schedule, whose records are often in the cache.
-    private mutating func records(_ condition: String, _ parameters: [StoredValue]) throws(Failure)
-        -> [JobRecord]
+    private mutating func scheduled(_ condition: String, _ parameters: [StoredValue], jobs: Int)
+        throws(Failure) -> [JobRecord]
     {
         let sql: String =
-            "SELECT id FROM job WHERE queue = ? AND primary_member = ? AND " + condition
-        let ids = try values(sql, parameters) { row throws(StorageFailure) in try row.id(0) }
+            "SELECT id, jobs FROM job WHERE queue = ? AND primary_member = ? AND " + condition
+        let ids: [Job.ID] = try values(sql, parameters, jobs: jobs) { row throws(StorageFailure) in
+            (try row.id(0), try row.count(1))
+        }
         var records: [JobRecord] = []
-        for id in ids { if let record = try record(id) { records.append(record) } }
+        for id in ids { if let row = try row(id) { records.append(row.record) } }
         return records
     }
 
@@ -132,10 +147,11 @@ package struct JobRows: JobTable {
         -> (delayed: Int, running: Int)
     {
         try values(
-            "SELECT count(*), ifnull(sum(state = 1), 0) FROM job "
+            "SELECT ifnull(sum(jobs), 0), ifnull(sum(jobs * state), 0) FROM job "
                 + "WHERE queue = ? AND primary_member = ? AND due > ?",
-            [.name(queue), .name(primary), .instant(now)]
-        ) { row throws(StorageFailure) in (try row.count(0) - row.count(1), try row.count(1)) }
+            [.name(queue), .name(primary), .instant(now)],
+            jobs: 1
+        ) { row throws(StorageFailure) in ((try row.count(0) - row.count(1), try row.count(1)), 1) }
         .first ?? (0, 0)
     }
 
@@ -144,31 +160,41 @@ package struct JobRows: JobTable {
     {
         try rows(
             "INDEXED BY job_dead WHERE queue = ? AND state = 2 AND review IS NULL AND id > ? "
-                + "ORDER BY id LIMIT ?",
-            [.name(queue), .id(id), .count(limit)]
-        ).map(\.record)
+                + "ORDER BY id",
+            [.name(queue), .id(id)],
+            jobs: limit + JobSeries.limit - 1
+        )
+        .compactMap { $0.record.suffix(from: id.map($0.ids.offset(above:)) ?? 0) }
+        .prefix(jobs: limit)
     }
 
     package mutating func unsent(to member: String, limit: Int) throws(Failure) -> [JobRecord] {
-        let wanted = min(limit, tally.unsent[member] ?? 0)
+        let wanted: Int = min(limit, tally.unsent[member] ?? 0)
+        guard wanted > 0 else { return [] }
         var unsent = memory.unsent.removeValue(forKey: member) ?? UnsentJobs()
-        defer { if wanted > 0 { memory.unsent[member] = unsent } }
+        defer { memory.unsent[member] = unsent }
         var found: [JobRecord] = []
-        while found.count < wanted, let id = unsent.takeFirst() {
-            if let record = try record(id), record.isUnsent(to: member) { found.append(record) }
+        var starts: Set<Job.ID> = []
+        var count: Int = 0
+        func take(_ record: JobRecord) {
+            guard record.isUnsent(to: member), starts.insert(record.job.id).inserted else { return }
+            guard count < wanted else { return unsent.add(record.job.id) }
+            found.append(record)
+            count += record.job.count
         }
-        if found.count < wanted {
-            let listed = Set(found.map(\.job.id))
+        while count < wanted, let id = unsent.takeFirst() {
+            if let row = try row(id) { take(row.record) }
+        }
+        if count < wanted {
             let page = try records(after: unsent.searched, limit: Self.searchLimit)
-            unsent.searched = page.count < Self.searchLimit ? nil : page.last?.job.id
-            for record in page where record.isUnsent(to: member) && !listed.contains(record.job.id)
-            {
-                if found.count < wanted { found.append(record) } else { unsent.add(record.job.id) }
-            }
+            unsent.searched = page.jobCount < Self.searchLimit ? nil : page.last?.ids.end
+            page.forEach(take)
         }
+        // A series that does not fit goes first next time, instead of being cut.
+        if count > limit, found.count > 1 { unsent.putBack(found.removeLast().job.id) }
         // They stay unsent until the member has answered.
         for record in found { unsent.add(record.job.id) }
-        return found
+        return found.prefix(jobs: limit)
     }
 
     package func nextRemoval() throws(Failure) -> Instant? {
@@ -177,49 +203,91 @@ package struct JobRows: JobTable {
 
     // MARK: Writing
 
-    package mutating func save(_ record: JobRecord, content: JobContent?) throws(Failure) {
-        let former = try row(record.job.id)
-        if let former, former.record.job == record.job, former.record.isDamaged == record.isDamaged,
-            (former.review == nil) == (record.endedAt == nil), former.isSmall,
-            former.review ?? .origin <= record.removal ?? .origin
-        {
-            let next = JobRow(record, former.content, review: former.review)
-            memory.replace(former, by: next, isWritten: false)
-            if memory.unwritten.count > Self.unwrittenLimit { try writeAll() }
-            return
-        }
-        var kept: JobRow.Content? = former?.content
-        if record.endedAt != nil || former?.record.isDamaged == true && content != nil {
-            if case .apart(let number, _) = kept.take()?.place {
-                try run("DELETE FROM job_payload WHERE number = ?") { $0.add(integer: number) }
+    package mutating func save(_ record: JobRecord, contents: [JobContent]?) throws(Failure) {
+        for (ids, known) in try parts(of: record.ids) {
+            let offsets: Range<Int> = record.ids.offsets(of: ids)
+            let part: JobRecord = record.part(offsets)
+            guard part != known else { continue }
+            let own: [JobContent]? = contents.map { Array($0[offsets]) }
+            guard known != nil, let former = try row(ids.start) else {
+                try write(part, own, over: nil, isStored: false)
+                continue
+            }
+            guard former.ids != ids || !Self.mayWait(part, after: former) else {
+                let next = JobRow(part, former.contents, review: former.review)
+                memory.replace(former, by: next, isWritten: false)
+                continue
+            }
+            var isNeeded: Bool = false
+            for piece in try cut(ids, outOf: former) {
+                let keeps: Bool = try write(
+                    piece.ids == ids ? part : piece.record,
+                    piece.ids == ids ? own : nil,
+                    over: piece,
+                    isStored: piece.ids.end == former.ids.end
+                )
+                isNeeded = isNeeded || keeps
+            }
+            guard !isNeeded, let stored = former.contents else { continue }
+            try withPayloads { payloads throws(StorageFailure) in
+                try payloads.release(stored, of: former.ids)
             }
         }
-        if record.endedAt == nil, kept == nil { kept = try store(content ?? JobContent([])) }
-        try write(JobRow(record, kept, review: record.earliestRemoval), over: former)
+        if memory.unwritten.count > Self.unwrittenLimit { try writeAll() }
     }
 
-    private mutating func store(_ content: JobContent) throws(Failure) -> JobRow.Content {
-        let attributes: [UInt8] = content.encodedAttributes
-        let bytes: [UInt8] = attributes.isEmpty ? content.payload : content.payload + attributes
-        var place = JobRow.Content.Place.inline(bytes)
-        if bytes.count > JobRow.inlineLimit {
-            let number = memory.takePayloadNumber()
-            try run("INSERT OR FAIL INTO job_payload VALUES (?, ?)") {
-                $0.add(integer: number)
-                $0.add(bytes: bytes)
-            }
-            place = .apart(number: number, size: bytes.count)
+    /// Whether only the news of the copies has changed.
+    private static func mayWait(_ record: JobRecord, after former: JobRow) -> Bool {
+        former.record.job == record.job && former.record.isDamaged == record.isDamaged
+            && (former.review == nil) == (record.endedAt == nil) && former.isSmall
+            && former.review ?? .origin <= record.removal ?? .origin
+    }
+
+    /// Returns the part with `ids`, and those before and behind it; all must be written.
+    private mutating func cut(_ ids: JobSeries, outOf row: JobRow) throws(Failure) -> [JobRow] {
+        guard ids != row.ids else { return [row] }
+        let middle: Range<Int> = row.ids.offsets(of: ids)
+        let ranges: [Range<Int>] = [
+            0..<middle.lowerBound, middle, middle.upperBound..<row.ids.count,
+        ]
+        .filter { !$0.isEmpty }
+        let contents: [StoredContents?] = try withPayloads { payloads throws(StorageFailure) in
+            try payloads.cut(row.contents, into: ranges)
         }
-        return JobRow.Content(
-            place: place,
-            checksum: content.checksum,
-            attributeBytes: attributes.count
+        let parts: [JobRow] = zip(ranges, contents).map {
+            JobRow(row.record.part($0), $1, review: row.review)
+        }
+        memory.cut(row, into: parts)
+        return parts
+    }
+
+    /// Returns whether the jobs have kept the contents of `former`.
+    ///
+    /// - `isStored`: whether the table has a row with the record's last id.
+    @discardableResult
+    private mutating func write(
+        _ record: JobRecord,
+        _ given: [JobContent]?,
+        over former: JobRow?,
+        isStored: Bool
+    ) throws(Failure) -> Bool {
+        let old: StoredContents? = former?.contents
+        let new: StoredContents? = try withPayloads { payloads throws(StorageFailure) in
+            guard record.endedAt == nil else { return nil }
+            guard let old, given == nil || former?.record.isDamaged == false else {
+                return try payloads.store(given ?? record.ids.ids.map { _ in JobContent([]) })
+            }
+            let hasDied: Bool = record.job.phase == .dead && former?.record.job.phase != .dead
+            return try payloads.separate(old, of: record, hasDied: hasDied)
+        }
+        let row = JobRow(
+            record,
+            record.endedAt == nil ? new ?? old : nil,
+            review: record.earliestRemoval
         )
-    }
-
-    private mutating func write(_ row: JobRow, over former: JobRow?) throws(Failure) {
-        try run(former == nil ? JobRow.insert : JobRow.update, bind: row.bind)
+        try run(isStored ? JobRow.update : JobRow.insert, bind: row.bind)
         memory.replace(former, by: row)
+        return record.endedAt == nil && new == nil
     }
 
     /// Writes what only memory has of the copies.
@@ -234,58 +302,70 @@ package struct JobRows: JobTable {
     }
 
     package mutating func removeTombstones(by now: Instant, limit: Int) throws(Failure) {
-        let order = " ORDER BY review LIMIT ?"
-        for row in try rows("WHERE review <= ?" + order, [.instant(now), .count(limit)]) {
-            if let removal = row.record.removal, removal > now {
-                try write(JobRow(row.record, nil, review: removal), over: row)
-            } else {
-                try delete(row)
-            }
+        for row in try rows("WHERE review <= ? ORDER BY review", [.instant(now)], jobs: limit) {
+            if row.record.removal ?? now > now { try postpone(row) } else { try delete(row) }
         }
-        guard case let excess = tally.keys - keyLimit, excess > 0 else { return }
+        guard tally.keys > keyLimit else { return }
         // The tombstones of the last minutes still guard against late calls.
-        let span: [StoredValue] = [
-            .instant(now + .seconds(120)), .instant(now + JobRecord.keyMemory),
-            .count(min(excess, limit)),
-        ]
-        for row in try rows("WHERE review > ? AND review <= ?" + order, span) {
-            if row.record.isConfirmed {
-                try delete(row)
-            } else if row.review != row.record.removal {
+        for row in try rows(
+            "WHERE review > ? AND review <= ? ORDER BY review",
+            [.instant(now + .seconds(120)), .instant(now + JobRecord.keyMemory)],
+            jobs: min(tally.keys - keyLimit, limit)
+        ) {
+            if !row.record.isConfirmed {
                 // A replica that is away would run the job again.
-                try write(JobRow(row.record, nil, review: row.record.removal), over: row)
+                if row.review != row.record.removal { try postpone(row) }
+            } else if tally.keys - row.ids.count >= keyLimit {
+                try delete(row)
             }
         }
     }
 
+    private mutating func postpone(_ former: JobRow) throws(Failure) {
+        let row = JobRow(former.record, nil, review: former.record.removal)
+        try run(JobRow.update, bind: row.bind)
+        memory.replace(former, by: row)
+    }
+
     private mutating func delete(_ row: JobRow) throws(Failure) {
-        try run("DELETE FROM job WHERE id = ?") { $0.add(id: row.record.job.id) }
+        try run("DELETE FROM job WHERE id = ?") { $0.add(id: row.ids.end) }
         memory.replace(row, by: nil)
     }
 
     // MARK: Statements
 
-    private func rows(_ condition: String, _ parameters: [StoredValue]) throws(Failure) -> [JobRow]
+    private func rows(_ condition: String, _ parameters: [StoredValue], jobs: Int) throws(Failure)
+        -> [JobRow]
     {
-        try values(JobRow.select + condition, parameters, JobRow.init)
-            .map { memory.unwritten[$0.record.job.id] ?? $0 }
+        try values(JobRow.select + condition, parameters, jobs: jobs) {
+            found throws(StorageFailure) in
+            let row = try JobRow(found)
+            return (memory.unwritten[row.ids.end] ?? row, row.ids.count)
+        }
     }
 
     private func time(_ sql: String, _ parameters: [StoredValue]) throws(Failure) -> Instant? {
-        try values(sql, parameters) { row throws(StorageFailure) in try row.integer(0) }
-            .first.map(Instant.init)
+        try values(sql, parameters, jobs: 1) { row throws(StorageFailure) in (try row.integer(0), 1)
+        }
+        .first.map(Instant.init)
     }
 
+    /// Reads rows until they have so many `jobs`.
     private func values<Value>(
         _ sql: String,
         _ parameters: [StoredValue],
-        _ read: (CurrentRow) throws(StorageFailure) -> Value
+        jobs: Int,
+        _ read: (CurrentRow) throws(StorageFailure) -> (Value, jobs: Int)
     ) throws(Failure) -> [Value] {
         var values: [Value] = []
+        var left: Int = jobs
+        guard left > 0 else { return [] }
         do {
             try connection.scan(sql, parameters) { row throws(StorageFailure) in
-                values.append(try read(row))
-                return true
+                let (value, count) = try read(row)
+                values.append(value)
+                left -= max(1, min(count, left))
+                return left > 0
             }
         } catch {
             throw Failure(cause: error)
@@ -296,21 +376,11 @@ package struct JobRows: JobTable {
     private func run(_ sql: String, bind: (inout StatementParameters) -> Void) throws(Failure) {
         do { try connection.run(sql, bind: bind) } catch { throw Failure(cause: error) }
     }
-}
 
-extension CurrentRow {
-    fileprivate func id(_ column: Int) throws(StorageFailure) -> Job.ID {
-        let bytes = UnsafeRawBufferPointer(try blob(column))
-        guard bytes.count == 16 else { throw .wrongKind(in: column) }
-        return Job.ID(bigEndian: bytes.loadUnaligned(as: Job.ID.self))
+    private mutating func withPayloads<Value>(
+        _ body: (inout JobPayloads) throws(StorageFailure) -> Value
+    ) throws(Failure) -> Value {
+        defer { memory.lastPayload = payloads.lastNumber }
+        do { return try body(&payloads) } catch { throw Failure(cause: error) }
     }
-}
-
-extension StoredValue {
-    /// `nil` is below every id.
-    fileprivate static func id(_ id: Job.ID?) -> StoredValue {
-        .bytes(id.map { id in withUnsafeBytes(of: id.bigEndian) { [UInt8]($0) } } ?? [])
-    }
-
-    fileprivate static func instant(_ time: Instant?) -> StoredValue { .time(time?.nanoseconds) }
 }

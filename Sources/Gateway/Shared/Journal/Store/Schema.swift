@@ -242,6 +242,8 @@ enum Schema {
         ALTER TABLE dead_letter ADD COLUMN checksum INTEGER NOT NULL DEFAULT -1;
         ALTER TABLE outbox ADD COLUMN checksum INTEGER NOT NULL DEFAULT -1;
         """,
+        // Lets one row stand for a series of jobs.
+        JobRow.seriesColumns,
     ]
 
     /// Brings the tables to this program's version, in the caller's transaction.
