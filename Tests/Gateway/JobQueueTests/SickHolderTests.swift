@@ -191,7 +191,18 @@ import Testing
 
     // MARK: Disks
 
-    private func commit(_ wait: Duration = .zero, room: Int = 1 << 30) -> DiskHealth.Commit {
+    @Test func `a transaction that writes nothing shows nothing of a slow disk`() {
+        var health = DiskHealth()
+        for wait: Duration? in [.seconds(2), nil, .seconds(2)] {
+            health.note(commit(wait), otherHolders: 2, at: .origin)
+        }
+        health.note(commit(nil), otherHolders: 2, at: .origin + .seconds(100))
+        #expect(health.trouble == .slow)
+        health.note(commit(), otherHolders: 2, at: .origin + .seconds(100))
+        #expect(health.trouble == nil)
+    }
+
+    private func commit(_ wait: Duration? = .zero, room: Int = 1 << 30) -> DiskHealth.Commit {
         DiskHealth.Commit(wait: wait, room: room, held: 50 << 20)
     }
 

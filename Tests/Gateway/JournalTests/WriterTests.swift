@@ -44,6 +44,23 @@ struct WriterTests {
         try eventually("the check's answer") { isChecked.value }
     }
 
+    @Test func `a transaction that changes nothing writes nothing, unless it tries the disk`()
+        async throws
+    {
+        try await folder.once { journal in
+            var idle = JournalOperation<Bool>.writing { _ throws(StorageFailure) in true }
+            _ = try await journal.perform(idle)
+            let before = journal.statistics
+            for _ in 0..<5 { _ = try await journal.perform(idle) }
+            #expect(journal.statistics.logBytes == before.logBytes)
+            #expect(journal.statistics.commits == before.commits)
+            idle.triesDisk = true
+            _ = try await journal.perform(idle)
+            #expect(journal.statistics.logBytes > before.logBytes)
+            #expect(journal.statistics.commits == before.commits + 1)
+        }
+    }
+
     /// Answers as they come.
     private final class Answers: Sendable {
         private let results = Mutex<[Result<UInt64, JournalError>]>([])

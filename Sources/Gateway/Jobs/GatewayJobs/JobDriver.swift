@@ -29,6 +29,7 @@ final class JobDriver: Sendable {
         var rest: Duration?
         var isIdle: Bool = false
         var workTime: Duration = .zero
+        var hasChanges: Bool = false
         var room: Int
         var held: Int
     }
@@ -183,13 +184,16 @@ final class JobDriver: Sendable {
         watchdog.begin(at: start) { [weak self] in
             self?.changeHealth { $0.noteHang(otherHolders: $1, at: $2) }
         }
-        store.change { [self] rows, now, diskRoom throws(JobRows.Failure) in
+        let triesDisk: Bool = trouble != nil
+        store.change(triesDisk: triesDisk) { [self] rows, now, diskRoom throws(JobRows.Failure) in
             watchdog.noteThread()
             return try step(view, diskRoom: diskRoom, in: &rows, at: now)
         } completion: { [self] result in
             watchdog.end()
             switch result {
-            case .success(let step): complete(step, after: MonotonicClock.now - start)
+            case .success(let step):
+                let wait: Duration = MonotonicClock.now - start - step.workTime
+                complete(step, afterWaiting: step.hasChanges || triesDisk ? wait : nil)
             case .failure(let error): fail(with: error)
             }
         }
@@ -215,6 +219,7 @@ final class JobDriver: Sendable {
             step.isIdle = rows.tally.isEmpty && holder.isIdle
         }
         step.held = rows.tally.bytes
+        step.hasChanges = rows.hasChanges
         step.workTime = MonotonicClock.now - start
         return step
     }
@@ -260,7 +265,8 @@ final class JobDriver: Sendable {
         }
     }
 
-    private func complete(_ step: Step, after time: Duration) {
+    /// - `wait`: for the disk; `nil` if nothing was written.
+    private func complete(_ step: Step, afterWaiting wait: Duration?) {
         let (run, isStopped) = mailbox.withLock { ($0.run, $0.health.isStopped) }
         var higherRun: UInt64?
         for output in step.outputs {
@@ -277,7 +283,7 @@ final class JobDriver: Sendable {
             mailbox.hasJobs = step.held > 0
             if let rest = step.rest, rest <= .zero { mailbox.isWoken = true }
         }
-        let commit = DiskHealth.Commit(wait: time - step.workTime, room: step.room, held: step.held)
+        let commit = DiskHealth.Commit(wait: wait, room: step.room, held: step.held)
         changeHealth(above: higherRun) { $0.note(commit, otherHolders: $1, at: $2) }
         // The journal counts whole milliseconds.
         if let rest = step.rest, rest > .zero { wake(after: rest + .milliseconds(1)) }

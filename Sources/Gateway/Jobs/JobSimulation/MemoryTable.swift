@@ -25,6 +25,9 @@ package struct MemoryTable: JobTable {
     /// Whether queries return equal neighbours as one record; no client may notice a difference.
     package var joinsSeries: Bool = true
 
+    /// Counts the changes that a restart must not lose.
+    private(set) var writes: Int = 0
+
     package init() {}
 
     package var isEmpty: Bool { all.isEmpty && contents.isEmpty }
@@ -139,6 +142,12 @@ package struct MemoryTable: JobTable {
 
     private mutating func replace(_ id: Job.ID, by record: JobRecord?, _ content: JobContent?) {
         let former: JobTally.Entry? = all[id].map { ($0, contents[id]?.size ?? 0) }
+        let old: JobRecord? = former?.record
+        if old?.job != record?.job || old?.isDamaged != record?.isDamaged
+            || (old?.endedAt == nil) != (record?.endedAt == nil)
+        {
+            writes += 1
+        }
         all[id] = record
         contents[id] = content
         tally.replace(former, by: record.map { ($0, content?.size ?? 0) })

@@ -207,14 +207,16 @@ struct QueueCluster {
 
     private mutating func transact(_ index: Int) {
         guard nodes[index].isRunning, nodes[index].commit == nil else { return }
+        let earlier: Int = nodes[index].disk.writes
         let outputs: [Holder.Output] = nodes[index].transact(
             pageSize: pageSize,
             joinsSeries: joinsSeries,
             at: now
         )
-        nodes[index].commit = QueueNode.Commit(start: now, outputs: outputs)
+        let writes: Bool = nodes[index].disk.writes > earlier || nodes[index].health.trouble != nil
+        nodes[index].commit = QueueNode.Commit(start: now, outputs: outputs, writes: writes)
         let sickness: QueueNode.Sickness = nodes[index].sickness
-        guard sickness.commitTime > .zero || sickness.hangsUntil > now else {
+        guard writes, sickness.commitTime > .zero || sickness.hangsUntil > now else {
             return complete(index)
         }
         push(.commit(now), to: index, after: sickness.commitTime)
@@ -226,7 +228,7 @@ struct QueueCluster {
         for output in commit.outputs { emit(output, of: index) }
         let held: Int = nodes[index].disk.tally.bytes
         let seen = DiskHealth.Commit(
-            wait: now - commit.start,
+            wait: commit.writes ? now - commit.start : nil,
             room: nodes[index].diskRoom,
             held: held
         )

@@ -26,6 +26,7 @@ struct QueueNode {
     struct Commit {
         let start: Instant
         let outputs: [Holder.Output]
+        let writes: Bool
     }
 
     private static let room: Int = 1 << 30

@@ -170,7 +170,7 @@ package final class JournalStore: Sendable {
 package struct JournalStatistics: Equatable, Sendable {
     /// Operations that were answered.
     package var commands: UInt64 = 0
-    /// Writing transactions that were committed.
+    /// Transactions that have written.
     package var commits: UInt64 = 0
     /// Operations that failed.
     package var failures: UInt64 = 0
@@ -223,6 +223,8 @@ package struct JournalOperation<Answer: Sendable>: Sendable {
     let isWriting: Bool
     /// Whether it stores new messages, which must leave the disk's reserve.
     var isAdding: Bool = false
+    /// Whether the transaction must write, also if nothing has changed.
+    var triesDisk: Bool = false
     /// Below this many bytes, it needs the exact `diskRoom`, and not a quick lower bound.
     var exactRoomBelow: Int = 0
     let body: @Sendable (inout JournalTransaction) throws(StorageFailure) -> Answer

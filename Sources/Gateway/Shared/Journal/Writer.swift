@@ -55,7 +55,7 @@ final class Writer {
         file.connection.close()
     }
 
-    /// Saves the clock if only reading operations have moved it since the last write.
+    /// Saves the clock if operations have moved it since the last write.
     ///
     /// Otherwise the journal could open at an earlier time than it closed, if the machine's clock
     /// is set back in between.
@@ -94,9 +94,10 @@ final class Writer {
                 try requirePlace()
                 try boundLog()
             }
-            let completions = try transact(batch, isWriting: isWriting, diskRoom: room - bytes)
-            if isWriting { trouble = nil }
-            publish(answered: batch.count, committed: isWriting)
+            let (completions, hasWritten) =
+                try transact(batch, isWriting: isWriting, diskRoom: room - bytes)
+            if hasWritten { trouble = nil }
+            publish(answered: batch.count, committed: hasWritten)
             for completion in completions { completion() }
         } catch {
             if isWriting || !error.canGoOn { trouble = error }
@@ -115,19 +116,25 @@ final class Writer {
 
     /// Carries out all operations of a batch, or none.
     ///
+    /// A transaction that changes nothing writes nothing, and so waits for no disk. It shows nothing
+    /// about the disk either, so one that is to try the disk writes the state.
+    ///
     /// - Returns: completions that report the answers, which are on the disk now.
     private func transact(
         _ batch: [QueuedOperation],
         isWriting: Bool,
         diskRoom: Int = .max
-    ) throws(JournalError) -> [QueuedOperation.Completion] {
+    ) throws(JournalError) -> (completions: [QueuedOperation.Completion], hasWritten: Bool) {
         if isWriting, file.isStartOwed {
             defer { place = file.place }
             try file.storeOwedStart()
         }
+        let isTrial: Bool = batch.isEmpty || trouble != nil || batch.contains(where: \.triesDisk)
         var next: JournalState = state
+        var hasWritten: Bool = false
         let completions = try file.transact(isWriting: isWriting) {
             connection throws(StorageFailure) in
+            let changes: Int = connection.totalChanges
             var transaction = JournalTransaction(
                 connection: connection,
                 limits: limits,
@@ -144,14 +151,19 @@ final class Writer {
             }
             if isWriting {
                 try transaction.trimInbox()
-                try transaction.state.save(connection, over: state.consumers)
+                if isTrial || !transaction.state.hasOnlyAged(since: state) {
+                    try transaction.state.save(connection, over: state.consumers)
+                } else if connection.totalChanges > changes {
+                    try transaction.state.saveClock(connection)
+                }
+                hasWritten = connection.totalChanges > changes
             }
             next = transaction.state
             return completions
         }
         state = next
-        if isWriting { savedClock = state.clock }
-        return completions
+        if hasWritten { savedClock = state.clock }
+        return (completions, hasWritten)
     }
 
     /// Throws if no message could be stored now; after a failure it tries a write.
@@ -224,6 +236,7 @@ struct QueuedOperation: Sendable {
     let bytes: Int
     let isWriting: Bool
     let isAdding: Bool
+    let triesDisk: Bool
     let exactRoomBelow: Int
     /// When the operation was queued.
     let time: ClockReading
@@ -238,6 +251,7 @@ struct QueuedOperation: Sendable {
         bytes = operation.bytes
         isWriting = operation.isWriting
         isAdding = operation.isAdding
+        triesDisk = operation.triesDisk
         exactRoomBelow = operation.exactRoomBelow
         self.time = time
         run = { transaction throws(StorageFailure) in

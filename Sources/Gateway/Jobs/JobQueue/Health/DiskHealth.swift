@@ -19,13 +19,13 @@ package struct DiskHealth: Sendable {
 
     /// What a transaction has shown of the disk.
     package struct Commit: Sendable {
-        /// The time that was spent outside the holder's own work.
-        let wait: Duration
+        /// The time that was spent outside the holder's own work; `nil` if nothing was written.
+        let wait: Duration?
         /// The bytes that the disk still takes, and those of the jobs on it.
         let room: Int
         let held: Int
 
-        package init(wait: Duration, room: Int, held: Int) {
+        package init(wait: Duration?, room: Int, held: Int) {
             self.wait = wait
             self.room = room
             self.held = held
@@ -62,9 +62,9 @@ package struct DiskHealth: Sendable {
         if !isStopped { begin(.fails, at: now) }
     }
 
-    /// Notes a transaction; during a trouble, one must follow after each probe's pause.
+    /// Notes a transaction; during a trouble, one that writes must follow each probe's pause.
     package mutating func note(_ commit: Commit, otherHolders: Int, at now: Instant) {
-        slowTime = commit.wait > Self.slowCommit ? slowTime + commit.wait : .zero
+        if let wait = commit.wait { slowTime = wait > Self.slowCommit ? slowTime + wait : .zero }
         if let trouble, otherHolders < trouble.relief {
             self.trouble = nil
             keepsRoleUntil = now + Self.pauses.upperBound
@@ -82,7 +82,7 @@ package struct DiskHealth: Sendable {
 
     private func hasRecovered(_ commit: Commit, at now: Instant) -> Bool {
         let time: Duration = now - (since ?? now)
-        guard slowTime == .zero, time >= pause else { return false }
+        guard commit.wait != nil, slowTime == .zero, time >= pause else { return false }
         guard trouble == .full else { return commit.room >= Holder.callBytes }
         return commit.room >= 2 * Holder.callBytes + (time < Self.memory ? held : 0)
     }

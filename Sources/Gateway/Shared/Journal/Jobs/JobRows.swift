@@ -16,6 +16,7 @@ package struct JobRows: JobTable {
     private static let searchLimit: Int = 4_000
 
     private let connection: Connection
+    private let earlierChanges: Int
     private var payloads: JobPayloads
     var memory: JobMemory
     /// Finished jobs whose idempotency key is remembered; beyond, the oldest are forgotten early.
@@ -24,6 +25,7 @@ package struct JobRows: JobTable {
     /// Counts the stored jobs if `memory` is `nil`.
     init(_ connection: Connection, memory: consuming JobMemory?) throws(StorageFailure) {
         self.connection = connection
+        earlierChanges = connection.totalChanges
         if let memory {
             payloads = JobPayloads(connection, lastNumber: memory.lastPayload)
             self.memory = memory
@@ -43,6 +45,9 @@ package struct JobRows: JobTable {
         get { memory.tally }
         _modify { yield &memory.tally }
     }
+
+    /// Whether the commit must write a row.
+    package var hasChanges: Bool { connection.totalChanges > earlierChanges }
 
     // MARK: Reading
 

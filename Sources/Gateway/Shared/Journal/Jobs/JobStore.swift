@@ -25,11 +25,16 @@ package final class JobStore: Sendable {
     package var limitBytes: Int { journal.limits.queueBytes }
 
     /// Calls `completion` as `JournalStore.perform` does.
+    ///
+    /// - `triesDisk`: writes also if no job has changed.
     package func change<Answer: Sendable>(
+        triesDisk: Bool = false,
         _ work: @escaping Work<Answer>,
         completion: @escaping @Sendable (Result<Answer, JournalError>) -> Void
     ) {
-        journal.perform(operation(work, isWriting: true)) { [self] result in
+        var operation: JournalOperation<Answer> = operation(work, isWriting: true)
+        operation.triesDisk = triesDisk
+        journal.perform(operation) { [self] result in
             memory.withLock { if case .success = result { $0?.commit() } else { $0?.rollBack() } }
             completion(result)
         }

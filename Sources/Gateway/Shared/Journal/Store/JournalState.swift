@@ -3,7 +3,7 @@
 /// The journal's identity, clock and counters, which are the only row of the table `state`, and its
 /// consumers.
 ///
-/// Operations change it; the writer saves it at the end of each writing transaction.
+/// Operations change it; the writer saves it at the end of each transaction that has written.
 struct JournalState: Equatable, Sendable {
     /// The identity under which messages are posted to the outbox now (`OutboxIdentity`).
     var identity: UInt64
@@ -98,6 +98,20 @@ extension JournalState {
         ]
         return own + messages.fields(prefix: "inbox_") + transient.fields(prefix: "transient_")
             + backlog.fields
+    }
+
+    /// Whether no more than the time has changed since `former`.
+    func hasOnlyAged(since former: JournalState) -> Bool {
+        var aged: JournalState = former
+        aged.clock = clock
+        return aged == self
+    }
+
+    func saveClock(_ connection: Connection) throws(StorageFailure) {
+        try connection.run("UPDATE OR FAIL state SET time = ?, wall = ? WHERE id = 1") {
+            $0.add(integer: clock.time)
+            $0.add(integer: clock.wall)
+        }
     }
 
     /// - `saved`: the consumers as the file has them.

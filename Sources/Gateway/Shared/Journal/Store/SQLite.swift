@@ -48,6 +48,9 @@ final class Connection {
     /// The number of rows that the last statement inserted, changed or deleted.
     var changes: Int { Int(sqlite3_changes64(handle)) }
 
+    /// The same for all statements since the connection was opened.
+    var totalChanges: Int { Int(sqlite3_total_changes64(handle)) }
+
     /// The instructions of SQLite's virtual machine that all statements have taken: how much work
     /// they were, on any machine.
     var steps: Int {
