@@ -191,6 +191,17 @@ import Testing
 
     // MARK: Disks
 
+    @Test func `only a good disk beside another holder lets leases go ahead of their commit`() {
+        var health = DiskHealth()
+        #expect(health.mayLeaseEarly(otherHolders: 1) && !health.mayLeaseEarly(otherHolders: 0))
+        health.note(commit(.seconds(1)), otherHolders: 1, at: .origin)
+        #expect(!health.mayLeaseEarly(otherHolders: 1))
+        health.note(commit(), otherHolders: 1, at: .origin)
+        #expect(health.mayLeaseEarly(otherHolders: 1))
+        health.noteFailure(at: .origin)
+        #expect(!health.mayLeaseEarly(otherHolders: 1))
+    }
+
     @Test func `a transaction that writes nothing shows nothing of a slow disk`() {
         var health = DiskHealth()
         for wait: Duration? in [.seconds(2), nil, .seconds(2)] {

@@ -218,6 +218,11 @@ final class JobDriver: Sendable {
             step.rest = holder.nextDeadline.map { $0 - now }
             step.isIdle = rows.tally.isEmpty && holder.isIdle
         }
+        let others: Int = view.members.holding.count { $0 != access.roster.localName }
+        if mailbox.withLock({ $0.health.mayLeaseEarly(otherHolders: others) }) {
+            for output in step.outputs { output.leaser.map { resume($0, with: output) } }
+            step.outputs.removeAll { $0.leaser != nil }
+        }
         step.held = rows.tally.bytes
         step.hasChanges = rows.hasChanges
         step.workTime = MonotonicClock.now - start

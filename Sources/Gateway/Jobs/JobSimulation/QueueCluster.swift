@@ -84,6 +84,9 @@ struct QueueCluster {
     }
 
     mutating func kill(_ index: Int) {
+        if let disk = nodes[index].commit?.earlierDisk, chance.index(below: 2) == 0 {
+            nodes[index].disk = disk
+        }
         nodes[index].end()
         failWaiters(at: index)
         QueueErrands.end(at: index, in: &self)
@@ -207,17 +210,18 @@ struct QueueCluster {
 
     private mutating func transact(_ index: Int) {
         guard nodes[index].isRunning, nodes[index].commit == nil else { return }
-        let earlier: Int = nodes[index].disk.writes
-        let outputs: [Holder.Output] = nodes[index].transact(
-            pageSize: pageSize,
-            joinsSeries: joinsSeries,
-            at: now
-        )
-        let writes: Bool = nodes[index].disk.writes > earlier || nodes[index].health.trouble != nil
-        nodes[index].commit = QueueNode.Commit(start: now, outputs: outputs, writes: writes)
         let sickness: QueueNode.Sickness = nodes[index].sickness
-        guard writes, sickness.commitTime > .zero || sickness.hangsUntil > now else {
-            return complete(index)
+        let isSlow: Bool = sickness.commitTime > .zero || sickness.hangsUntil > now
+        let disk: MemoryTable? = isSlow ? nodes[index].disk : nil
+        let earlier: Int = nodes[index].disk.writes
+        let outputs = nodes[index].transact(pageSize: pageSize, joinsSeries: joinsSeries, at: now)
+        let writes: Bool = nodes[index].disk.writes > earlier || nodes[index].health.trouble != nil
+        nodes[index].commit =
+            QueueNode.Commit(start: now, outputs: outputs, writes: writes, earlierDisk: disk)
+        guard writes, isSlow else { return complete(index) }
+        if nodes[index].health.mayLeaseEarly(otherHolders: nodes[index].otherHolders) {
+            nodes[index].commit?.outputs.removeAll { $0.leaser != nil }
+            for output in outputs where output.leaser != nil { emit(output, of: index) }
         }
         push(.commit(now), to: index, after: sickness.commitTime)
         push(.watchdog(now), to: index, after: QueueBudget.step)

@@ -25,8 +25,10 @@ struct QueueNode {
     /// A transaction whose commit has not ended.
     struct Commit {
         let start: Instant
-        let outputs: [Holder.Output]
+        var outputs: [Holder.Output]
         let writes: Bool
+        /// What a kill leaves if the commit has not reached the disk.
+        let earlierDisk: MemoryTable?
     }
 
     private static let room: Int = 1 << 30

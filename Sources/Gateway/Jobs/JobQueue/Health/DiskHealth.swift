@@ -53,6 +53,14 @@ package struct DiskHealth: Sendable {
     /// Whether the member refuses all requests and calls; it begins a new run afterwards.
     package var isStopped: Bool { trouble != nil && trouble != .full }
 
+    /// Whether workers may get their jobs while the commit of their leases waits for the disk.
+    ///
+    /// If that commit fails, the lease is one that was not copied yet, which another holder would
+    /// not know either. A holder that is alone has no such cause to repeat a job.
+    package func mayLeaseEarly(otherHolders: Int) -> Bool {
+        trouble == nil && slowTime == .zero && otherHolders > 0
+    }
+
     /// Notes a transaction that has waited for the disk for a whole step.
     package mutating func noteHang(otherHolders: Int, at now: Instant) {
         if !isStopped, otherHolders >= Trouble.hangs.relief { begin(.hangs, at: now) }

@@ -5,7 +5,8 @@ package import Determinism
 /// All that a member with a disk decides about queues, without clock, chance or disk of its own.
 ///
 /// One transaction takes any number of inputs, and then advances. The driver acts on the outputs
-/// after the commit. If the commit fails, the driver begins a new run with a new holder.
+/// after the commit, except as `DiskHealth.mayLeaseEarly` allows. If the commit fails, the driver
+/// begins a new run with a new holder.
 package struct Holder: Sendable {
     /// Names a request or a call until its reply.
     package typealias Ticket = UInt64
@@ -36,6 +37,15 @@ package struct Holder: Sendable {
         case damage(Job.ID, queue: String)
         /// The others know a higher run of this member; begin a new one above it.
         case outrun(UInt64)
+
+        /// The request to which this gives jobs.
+        package var leaser: Ticket? {
+            if case .reply(.leased(let jobs), let ticket) = self, !jobs.isEmpty {
+                ticket
+            } else {
+                nil
+            }
+        }
     }
 
     /// How long a worker waits at a member that does not serve the queue in its own view.
