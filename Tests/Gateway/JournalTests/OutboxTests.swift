@@ -257,7 +257,7 @@ struct OutboxTests {
                         if case .waiting = $0 { response } else { nil }
                     }
                 )
-                #expect(journal.statistics.commits == commits + 1)
+                #expect(journal.statistics.commits == commits + (key == "fits" ? 1 : 0))
             }
         }
         try await folder.once(limits) { journal async throws in

@@ -5,82 +5,13 @@ import GatewayAPI
 import TestSupport
 import Testing
 
-extension NodeProcess {
-    @discardableResult
-    fileprivate func add(_ numbers: ClosedRange<Int>, _ query: String = "") throws -> AddedJobsBody
-    {
-        let lines = numbers.map { #"{"text":"\#($0)"}"# }.joined(separator: "\n")
-        return try ask("POST /queues/q/jobs\(query)", body: lines).decoded()
-    }
-
-    fileprivate func lease(_ query: String = "") throws -> [LeasedJobsBody.Job] {
-        try ask("POST /queues/q/lease?wait=20s\(query)").decoded(LeasedJobsBody.self).jobs
-    }
-
-    @discardableResult
-    fileprivate func end(_ jobs: [LeasedJobsBody.Job], by route: String = "ack") throws
-        -> TestResponse
-    {
-        let tokens = jobs.map { "\"\($0.token)\"" }.joined(separator: ",")
-        return try ask("POST /queues/q/\(route)", body: #"{"tokens":[\#(tokens)]}"#)
-    }
-
-    fileprivate func queue() throws -> QueueBody { try ask("GET /queues/q").decoded() }
-
-    /// Works until this many jobs are done, and returns their numbers.
-    fileprivate func work(_ count: Int) throws -> [Int] {
-        var done: [Int] = []
-        while done.count < count {
-            let jobs = try lease("&limit=1000")
-            try #require(!jobs.isEmpty)
-            #expect(try end(jobs).status == 200)
-            done += jobs.compactMap { Int($0.text ?? "") }
-        }
-        return done.sorted()
-    }
-}
-
-/// Job queues between running nodes; clients ask `front`, which has no disk.
+/// Job queues between running nodes.
 @Suite(.scoped) struct QueueTests {
-    private final class Cluster {
-        let front: NodeProcess
-        var nodes: [String: NodeProcess] = [:]
-        private(set) var folders: [String: String] = [:]
-
-        init(holders: Int, _ arguments: [String] = []) throws {
-            front = try NodeProcess("front", arguments)
-            for name in (1...holders).map({ "back\($0)" }) {
-                let folder = Temporary.path()
-                folders[name] = folder
-                nodes[name] =
-                    try NodeProcess(
-                        name,
-                        ["--join", front.address, "--data-dir", folder] + arguments
-                    )
-            }
-            for node in nodes.values + [front] { try node.wait(forMembers: holders + 1) }
-            try eventually("all nodes to be ready") {
-                try (nodes.values + [front]).allSatisfy { try $0.ask("GET /readyz").status == 200 }
-            }
-        }
-
-        func holder(_ index: Int) throws -> NodeProcess {
-            try #require(nodes[try front.queue().holders[index]])
-        }
-
-        func waitForRepair(of jobs: Int) throws {
-            try eventually("two copies of each job") {
-                let queue = try front.queue()
-                return queue.waiting == jobs && queue.onOneDisk == 0 && queue.notKnown == []
-            }
-        }
-    }
-
     @Test(arguments: [[], ["--serf"]])
     func `jobs outlast the first holder's disk, and then the second holder`(arguments: [String])
         throws
     {
-        let cluster = try Cluster(holders: 2, arguments)
+        let cluster = try QueueCluster(holders: 2, arguments)
         let (first, second) = (try cluster.holder(0), try cluster.holder(1))
         #expect(try cluster.front.add(1...50, "?minCopies=2").copies == 2)
         first.program.kill()
@@ -107,7 +38,7 @@ extension NodeProcess {
     }
 
     @Test func `a member that starts later hears of a holder that has left with jobs`() throws {
-        let cluster = try Cluster(holders: 1)
+        let cluster = try QueueCluster(holders: 1)
         try cluster.front.add(1...1)
         try cluster.holder(0).stop()
         let late = try NodeProcess("late", ["--join", cluster.front.address])
@@ -118,7 +49,7 @@ extension NodeProcess {
     }
 
     @Test func `a restart of the first holder repeats no job, and keeps a lease`() throws {
-        let cluster = try Cluster(holders: 2)
+        let cluster = try QueueCluster(holders: 2)
         let front = cluster.front
         try front.add(1...20)
         let running = try front.lease("&lease=1h")
@@ -135,7 +66,7 @@ extension NodeProcess {
 
     @Test func `a holder whose journal fails steps aside, and repeats no job on its return`() throws
     {
-        let cluster = try Cluster(holders: 2)
+        let cluster = try QueueCluster(holders: 2)
         let (front, first) = (cluster.front, try cluster.holder(0))
         let folder = try #require(cluster.folders[first.name])
         try front.add(1...20)
@@ -150,7 +81,7 @@ extension NodeProcess {
     }
 
     @Test func `a sender waits while all holders restart`() throws {
-        let cluster = try Cluster(holders: 1)
+        let cluster = try QueueCluster(holders: 1)
         let (front, only) = (cluster.front, try cluster.holder(0))
         try only.stop()
         try front.wait(forMembers: 1)
@@ -167,7 +98,7 @@ extension NodeProcess {
     }
 
     @Test func `a drain empties a disk, unless that disk is needed for a second copy`() throws {
-        let cluster = try Cluster(holders: 3)
+        let cluster = try QueueCluster(holders: 3)
         try cluster.front.add(1...30)
         for jobs in [0, 30] {
             let holder = try cluster.holder(0)
@@ -181,7 +112,7 @@ extension NodeProcess {
     }
 
     @Test func `dead letters are listed, retried and discarded through another node`() throws {
-        let cluster = try Cluster(holders: 1)
+        let cluster = try QueueCluster(holders: 1)
         let front = cluster.front
         let ids = try front.add(1...3, "?attempts=1").ids
         let jobs = try front.lease("&limit=3")
@@ -204,7 +135,7 @@ extension NodeProcess {
     }
 
     @Test func `a job shows its attributes and errors, until it is given up`() throws {
-        let cluster = try Cluster(holders: 2)
+        let cluster = try QueueCluster(holders: 2)
         let front = cluster.front
         let body = #"{"json":{"order": 17},"attributes":{"trace":"a\u001b1"}}"#
         let id = try front.ask("POST /queues/q/jobs", body: body).decoded(AddedJobsBody.self).ids[0]
@@ -242,7 +173,7 @@ extension NodeProcess {
     @Test func `pages list each job once, and no returning holder brings back what was purged`()
         throws
     {
-        let cluster = try Cluster(holders: 2)
+        let cluster = try QueueCluster(holders: 2)
         let front = cluster.front
         func all(_ state: String) throws -> [String] {
             var page = JobPageBody(queue: "q", notKnown: [])
@@ -281,7 +212,7 @@ extension NodeProcess {
     }
 
     @Test func `settings outlast their first holder, and a paused queue is well`() throws {
-        let cluster = try Cluster(holders: 2)
+        let cluster = try QueueCluster(holders: 2)
         let front = cluster.front
         func change(_ patch: String) throws -> QueueSettingsBody {
             try front.ask("PATCH /queues/q/settings", body: patch).decoded()
@@ -309,7 +240,7 @@ extension NodeProcess {
     @Test func `maxWait outlasts its first holder, and a wait that is not positive is refused`()
         throws
     {
-        let cluster = try Cluster(holders: 2)
+        let cluster = try QueueCluster(holders: 2)
         func change(_ value: String) throws -> TestResponse {
             try cluster.front.ask("PATCH /queues/q/settings", body: #"{"maxWait":\#(value)}"#)
         }
@@ -326,7 +257,7 @@ extension NodeProcess {
     @Test func `a payload that is damaged on the first holder's disk is fetched from the second`()
         throws
     {
-        let cluster = try Cluster(holders: 2)
+        let cluster = try QueueCluster(holders: 2)
         let (front, first) = (cluster.front, try cluster.holder(0))
         try front.add(123_456_789...123_456_789)
         try first.stop()
@@ -342,7 +273,7 @@ extension NodeProcess {
 
     @Test(.longerWhenAsked)
     func `a job that is damaged on both disks is listed once, also page by page`() throws {
-        let cluster = try Cluster(holders: 2)
+        let cluster = try QueueCluster(holders: 2)
         let ids = try cluster.front.add(123_456_781...123_456_783, "?minCopies=2").ids
         for node in cluster.nodes.values { try node.stop() }
         let nodes = try cluster.nodes.map { name, node in
@@ -361,7 +292,7 @@ extension NodeProcess {
     }
 
     @Test func `a node without jobs is drained without a wait`() throws {
-        let cluster = try Cluster(holders: 2)
+        let cluster = try QueueCluster(holders: 2)
         let start = ContinuousClock.now
         let drained = try cluster.holder(0).ask("POST /jobs/drain?timeout=1m")
         #expect(.now - start < .seconds(60), "the drain has waited for its timeout")

@@ -52,7 +52,7 @@ final class HolderCalls: Sendable {
     /// Whether `endLeases` was called.
     var areLeasesEnded: Bool { hasEnded.load(ordering: .acquiring) }
 
-    /// Whether further workers must poll, so that the lane has room for other calls.
+    /// Whether the workers of further queues must poll, so that the lane has room for other calls.
     func isCrowded(_ member: String) -> Bool {
         pending.withLock { $0[member]?.leases.count ?? 0 >= Self.leaseLimit }
     }

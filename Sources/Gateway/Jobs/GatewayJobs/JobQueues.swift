@@ -211,7 +211,7 @@ package final class JobQueues: NodeFeature {
 
     /// Ends the waits of workers; their further requests get only the jobs that are there.
     package func endWaits() {
-        client.calls.endLeases()
+        client.endWaits()
         driver?.endWaits()
     }
 

@@ -29,7 +29,7 @@ struct LeaseRoute: Sendable {
         let query = request.query
         try query.allow("limit", "wait", "lease", "worker")
         try request.requireNoMembers(of: "a lease")
-        let wanted = QueueClient.Wanted(
+        let wanted = JobDemand(
             limit: try query.jobLimit(standard: 1),
             duration: try Self.duration(in: query),
             wait: try query.wait() ?? .seconds(30),
@@ -133,7 +133,7 @@ struct LeaseRoute: Sendable {
     ) async throws(Problem) -> (tokens: Int, expired: [String]) {
         let queue = try queue(of: request)
         let (tokens, report) = try Self.body(of: request, in: queue, hasReport: hasReport)
-        let expired = try await client.change(tokens, in: queue) { action($0, report) }
+        let expired = try await client.change(action(tokens, report), in: queue)
         return (tokens.count, expired.map(\.text))
     }
 

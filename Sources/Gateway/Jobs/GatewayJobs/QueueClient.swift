@@ -1,41 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
+package import GatewayAPI
 import GatewayCluster
 package import GatewayRequests
 package import JobQueue
 import Memberlist
 import Reactor
 
-/// Brings the requests of this node's clients to the holders of their queue.
-///
-/// Each request may be repeated at another holder: ids are chosen before, and a lease whose reply
-/// is lost ends by itself.
+/// What this node's clients do with a queue, whether they speak the HTTP API or SQS.
 package final class QueueClient: Sendable {
-    private static let retryPause: Duration = .milliseconds(50)
-    /// The longest wait of one call.
-    private static let longestWait: Duration = .seconds(30)
-    private static let pollInterval: Duration = .seconds(1)
+    package static let purgedStates: Set<JobView.State> = [.waiting, .delayed, .running]
 
-    let access: NodeAccess
-    let directory: HolderDirectory
+    /// How many other changes of the same settings one may meet.
+    private static let revisionAttempts: Int = 100
+
+    /// See `SettingsChange.revision`.
+    package static var nextRevision: UInt64 { UInt64(max(0, WallClock.microseconds / 1_000)) }
+
     /// `nil` if this node has no disk for jobs.
     let driver: JobDriver?
-    let added = AddedQueues()
-    let calls: HolderCalls
-    private let pollers = PollingLines()
-    private let stranded = StrandedJobs()
+    private let search: HolderSearch
+    private let adder: JobAdder
+    private let changer: LeaseChanger
+    private let workers: WorkerLines
 
     init(_ access: NodeAccess, _ directory: HolderDirectory, _ driver: JobDriver?) {
-        self.access = access
-        self.directory = directory
         self.driver = driver
-        calls = HolderCalls(access, directory, driver)
+        search = HolderSearch(
+            access: access,
+            directory: directory,
+            calls: HolderCalls(access, directory, driver)
+        )
+        adder = JobAdder(search)
+        changer = LeaseChanger(search)
+        workers = WorkerLines(JobSource(search, changer))
     }
 
-    func view() throws(Problem) -> HolderDirectory.View {
-        guard let view = directory.view else { throw .membersNotKnown }
-        return view
-    }
+    var access: NodeAccess { search.access }
+    var directory: HolderDirectory { search.directory }
+    var calls: HolderCalls { search.calls }
+    var added: AddedQueues { search.added }
+    package var localName: String { access.roster.localName }
+
+    func view() throws(Problem) -> HolderDirectory.View { try search.view() }
 
     /// Refuses what a member of an earlier release would lose if it became a holder.
     func requireUpgrade(to form: JobForm = .second) throws(Problem) {
@@ -43,224 +51,111 @@ package final class QueueClient: Sendable {
         guard earlier.isEmpty else { throw .holderOutdated(earlier) }
     }
 
-    /// Asks the first holder, then the second, until one has carried the request out.
-    func ask(_ request: QueueRequest) async throws(Problem) -> (reply: QueueReply, member: String) {
-        let end = ContinuousClock.now + QueueBudget.search
-        let added: Job.ID? =
-            if case .add(let jobs, _) = request.action { jobs.first?.id } else { nil }
-        defer { if added != nil { self.added.note(request.queue) } }
-        var mayBeDone = false
-        var isSafe: Bool { !mayBeDone || added?.hasKey != false }
-        while true {
-            let members = try view().members
-            let route = members.route(
-                of: request,
-                from: access.roster.localName,
-                silent: calls.silent
-            )
-            let holders: [String] = members.servers(of: request.queue)
-            guard !route.isEmpty || mayBeDone || members.mayGetHolder else { throw .noHolder }
-            var refusal: (reply: QueueReply, member: String)?
-            for member in route where .now < end {
-                try members.check(request, for: member)
-                switch await calls.ask(member, request, hasAlternative: member != route.last) {
-                case .later: continue
-                case .failed: mayBeDone = true
-                // That member is about to give up its role, if another one has room.
-                case .refused(.diskFull, let limit):
-                    refusal = refusal ?? (.refused(.diskFull, limit: limit), member)
-                // A refusal says that nothing was stored.
-                case .refused(let reason, _) where mayBeDone && reason != .keyReused:
-                    throw .holderUnavailable(holders, isSafe: isSafe)
-                case let reply: return (reply, member)
-                }
-            }
-            if let refusal {
-                guard !mayBeDone else { throw .holderUnavailable(holders, isSafe: isSafe) }
-                return refusal
-            }
-            guard !access.node.readiness.isLeaving else { throw .stopping(isSafe: isSafe) }
-            guard await pause(Self.retryPause, before: end) else {
-                throw .holderUnavailable(holders, isSafe: isSafe)
-            }
-        }
-    }
+    // MARK: Senders and workers
 
-    /// Brings a change of each item to the primary of its job; returns the items that are outdated.
-    package func change<Item>(
-        _ items: [Item],
-        in queue: String,
-        by action: ([Item]) -> QueueRequest.Action
-    ) async throws(Problem) -> [Item] {
-        let end = ContinuousClock.now + QueueBudget.search
-        var outdated: [Item] = []
-        var open = items
-        while !open.isEmpty {
-            let (reply, first) = try await ask(QueueRequest(action(open), in: queue))
-            var referred: [String: [Item]] = [:]
-            for (item, outcome) in reply.outcomes(of: exchange(&open, with: [])) {
-                switch outcome {
-                case .changed: break
-                case .outdated: outdated.append(item)
-                case .later: open.append(item)
-                case .ask(let member): referred[member, default: []].append(item)
-                }
-            }
-            for (member, items) in referred {
-                let request = QueueRequest(action(items), in: queue)
-                try view().members.check(request, for: member)
-                let reply = await calls.ask(member, request, hasAlternative: true)
-                for (item, outcome) in reply.outcomes(of: items) where outcome != .changed {
-                    if outcome == .outdated { outdated.append(item) } else { open.append(item) }
-                }
-            }
-            guard !open.isEmpty else { break }
-            guard await pause(Self.retryPause, before: end) else {
-                throw .holderUnavailable([first])
-            }
-        }
-        return outdated
-    }
-
-    /// Returns false if the time is over, or the client has gone.
-    private func pause(_ time: Duration, before end: ContinuousClock.Instant) async -> Bool {
-        guard .now < end else { return false }
-        try? await Task.sleep(for: min(time, end - .now))
-        return !Task.isCancelled
-    }
-
-    // MARK: Workers
-
-    package typealias Jobs = [JobRequests.Leased]
-
-    package struct Wanted: Sendable {
-        let limit: Int
-        let duration: Duration?
-        var wait: Duration
-        let worker: String
-
-        package init(limit: Int, duration: Duration?, wait: Duration, worker: String) {
-            self.limit = limit
-            self.duration = duration
-            self.wait = wait
-            self.worker = worker
-        }
-
-        fileprivate func action(waiting wait: Duration) -> QueueRequest.Action {
-            .lease(limit: limit, duration: duration, wait: wait, worker: worker)
-        }
-    }
-
-    /// Waits for jobs at whichever member serves the queue; returns none after the wait.
-    package func lease(_ wanted: Wanted, from queue: String) async throws(Problem) -> Jobs {
-        guard !access.node.readiness.isLeaving else { throw .stopping() }
-        var wanted: Wanted = wanted
-        if calls.areLeasesEnded { wanted.wait = .zero }
-        if let source = stranded.source(of: queue) {
-            if let jobs = await lease(wanted, from: queue, at: source) { return jobs }
-            stranded.note(source: nil, of: queue)
-        }
-        if let jobs = try await searchStranded(wanted, in: queue) { return jobs }
-        let jobs: Jobs = try await leaseAtHolders(wanted, from: queue)
-        guard jobs.isEmpty, !calls.areLeasesEnded else { return jobs }
-        return try await searchStranded(wanted, in: queue) ?? []
-    }
-
-    private func searchStranded(_ wanted: Wanted, in queue: String) async throws(Problem) -> Jobs? {
-        let members: QueueMembers = try view().members
-        for member in stranded.beginSearch(in: queue, among: members, at: MonotonicClock.now) {
-            guard let jobs = await lease(wanted, from: queue, at: member) else { continue }
-            stranded.note(source: member, of: queue)
-            return jobs
-        }
-        return nil
-    }
-
-    /// Asks one member without waiting; `nil` if it gives no job.
-    private func lease(_ wanted: Wanted, from queue: String, at member: String) async -> Jobs? {
-        let request = QueueRequest(wanted.action(waiting: .zero), in: queue)
-        guard !calls.silent.contains(member), !Task.isCancelled,
-            case .leased(let jobs) = await calls.ask(member, request, hasAlternative: true),
-            !jobs.isEmpty
-        else { return nil }
-        if Task.isCancelled { giveBack(jobs.map(\.token), to: queue) }
-        return jobs
-    }
-
-    private func leaseAtHolders(_ wanted: Wanted, from queue: String) async throws(Problem) -> Jobs
+    /// Gives the jobs their ids, and stores all of them or none.
+    ///
+    /// - `key`: makes a repetition store nothing.
+    package func add(_ jobs: [NewJob], to queue: String, key: String?, minCopies: Int = 1)
+        async throws(Problem) -> (ids: [Job.ID], copies: Int, isRepeated: Bool)
     {
-        let end = ContinuousClock.now + wanted.wait
-        // "No jobs" is true only if a holder has said so.
-        var silentSince = ContinuousClock.now
-        var place: PollingLines.Place?
-        defer { pollers.leave(&place) }
-        while wanted.wait == .zero || !calls.areLeasesEnded {
-            let members = try view().members
-            let silent: Set<String> = calls.silent
-            let request = QueueRequest(wanted.action(waiting: .zero), in: queue)
-            let asked = members.route(of: request, from: access.roster.localName, silent: silent)
-            guard !asked.isEmpty || members.mayGetHolder else { throw .noHolder }
-            if place == nil, .now < end, asked.first.map(calls.isCrowded) == true {
-                place = await pollers.enter(queue, until: end)
-                silentSince = .now
-                if Task.isCancelled { break }
-                continue
-            }
-            var pauseTime = Self.retryPause
-            for member in asked {
-                let polls = calls.isCrowded(member)
-                let start = ContinuousClock.now
-                let waits: Bool = !polls && (asked.count == 1 || !silent.contains(member))
-                if waits { pollers.leave(&place) }
-                let wait = waits ? min(max(.zero, end - start), Self.longestWait) : .zero
-                // A request that waits can begin again at the first member.
-                let hasAlternative: Bool = member != asked.last || asked.count > 1 && waits
-                let request = QueueRequest(wanted.action(waiting: wait), in: queue)
-                let reply = await calls.ask(member, request, hasAlternative: hasAlternative)
-                guard case .leased(let jobs) = reply else {
-                    let time: Duration = .now - start
-                    let hasGoneMeanwhile: Bool = time > QueueBudget.request && time < wait
-                    // No call outlasts its timeout, unless this node was frozen.
-                    let wasFrozen: Bool = time > wait + QueueBudget.request * 1.2
-                    if hasGoneMeanwhile || wasFrozen { silentSince = .now }
-                    continue
-                }
-                if Task.isCancelled { giveBack(jobs.map(\.token), to: queue) }
-                if !jobs.isEmpty || .now >= end { return jobs }
-                if !waits { pauseTime = min(Self.pollInterval, end - .now) }
-                silentSince = .now
-                break
-            }
-            guard await pause(pauseTime, before: silentSince + QueueBudget.search) else {
-                throw .holderUnavailable(asked)
-            }
-        }
-        return []
+        let form: JobForm = QueueRequest(.add(jobs, minCopies: minCopies), in: queue).leastForm
+        if form > .first { try requireUpgrade(to: form) }
+        return try await adder.add(jobs, to: queue, key: key, minCopies: minCopies)
+    }
+
+    /// Waits for jobs; returns none after the wait.
+    package func lease(_ demand: JobDemand, from queue: String) async throws(Problem)
+        -> [JobRequests.Leased]
+    {
+        guard !access.node.readiness.isLeaving else { throw .stopping() }
+        return try await workers.lease(demand, from: queue)
+    }
+
+    /// Acknowledges, extends, releases or gives back; returns the tokens that are outdated.
+    package func change(_ action: QueueRequest.Action, in queue: String) async throws(Problem)
+        -> [LeaseToken]
+    {
+        try await changer.change(action, in: queue)
     }
 
     /// Ends leases that have reached no worker, so that their jobs lose no time and no attempt.
     package func giveBack(_ tokens: [LeaseToken], to queue: String) {
-        guard !tokens.isEmpty else { return }
-        Task { try? await change(tokens, in: queue, by: QueueRequest.Action.giveBack) }
+        changer.giveBack(tokens, to: queue)
     }
-}
 
-extension QueueMembers {
-    /// Whether a member with a disk is away, and so may be restarting.
-    var mayGetHolder: Bool { members.values.contains { $0.holderState == .away } }
-
-    /// Refuses a request that the member cannot read, because it has 0.5.0.
-    fileprivate func check(_ request: QueueRequest, for member: String) throws(Problem) {
-        if form(of: member) < request.leastForm { throw .holderOutdated([member]) }
+    /// Ends the waits of workers; their further requests get only the jobs that are there.
+    func endWaits() {
+        workers.endWaits()
+        calls.endLeases()
     }
-}
 
-extension QueueReply {
-    /// `later` for every item, unless this reply has an outcome for each.
-    fileprivate func outcomes<Item>(of items: [Item]) -> [(Item, JobRequests.Outcome)] {
-        guard case .outcomes(let outcomes) = self, outcomes.count == items.count else {
-            return items.map { ($0, .later) }
+    // MARK: Operators
+
+    /// The queue's settings, `nil` if it has none, and the disks and the revision of the change.
+    package func settings(of queue: String, after change: SettingsChange? = nil)
+        async throws(Problem) -> (values: QueueSettings?, copies: Int, revision: UInt64?)
+    {
+        if change != nil {
+            try requireUpgrade(to: QueueRequest(.settings(change), in: queue).leastForm)
         }
-        return Array(zip(items, outcomes))
+        var change: SettingsChange? = change
+        for _ in 0..<Self.revisionAttempts {
+            switch try await search.ask(QueueRequest(.settings(change), in: queue)) {
+            case (.settings(let values, let copies), _): return (values, copies, change?.revision)
+            // Another node's clock is ahead, or its change has come in between.
+            case (.superseded(let revision), _):
+                change?.revision = max(revision + 1, Self.nextRevision)
+            case (.refused(let refusal, let limit), let member):
+                throw .refusal(refusal, limit: limit, of: queue, at: member)
+            case (_, let member): throw .holderUnavailable([member])
+            }
+        }
+        throw .holderUnavailable([])
+    }
+
+    /// For a client that can do without the settings: it fails only if an `add` would fail too.
+    package func settingsIfKnown(of queue: String) async throws(Problem)
+        -> (values: QueueSettings?, isKnown: Bool)
+    {
+        if try !view().members.areHoldersMissing(of: queue),
+            let known = try? await settings(of: queue)
+        {
+            return (known.values, true)
+        }
+        _ = try await search.ask(QueueRequest(.add([], minCopies: 1), in: queue))
+        return (nil, false)
+    }
+
+    package func count() async throws(Problem) -> QueuesBody {
+        var census = QueueCensus(of: "", by: self)
+        return try await census.countAll()
+    }
+
+    package func count(_ queue: String) async throws(Problem) -> QueueBody {
+        var census = QueueCensus(of: queue, by: self)
+        return try await census.count()
+    }
+
+    /// Deletes the jobs that were added by `cutoff`, in milliseconds since 1970.
+    package func purge(
+        _ queue: String,
+        of states: Set<JobView.State> = purgedStates,
+        by cutoff: Int64
+    )
+        async throws(Problem) -> PurgedJobsBody
+    {
+        try requireUpgrade()
+        let now: Instant = MonotonicClock.now
+        // The cutoff's own millisecond belongs to it.
+        let age: Duration = .microseconds(max(0, WallClock.microseconds - (cutoff + 1) * 1_000))
+        var census = QueueCensus(of: queue, by: self)
+        let purge = try await census.carryOut(QueuePurge(states, addedBy: now - age, at: now))
+        var body = PurgedJobsBody(queue: queue)
+        body.deleted = purge.deleted
+        body.more = purge.hasMore
+        body.cutoff = Timestamp.rfc3339(unixMilliseconds: cutoff)
+        body.notKnown = census.notKnown
+        return body
     }
 }

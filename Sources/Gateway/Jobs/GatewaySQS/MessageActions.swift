@@ -67,7 +67,7 @@ struct MessageActions: Sendable {
 
     private func lease(_ poll: SQSRequest.Poll) async throws(Problem) -> [JobRequests.Leased] {
         func lease(waiting wait: Duration) async throws(Problem) -> [JobRequests.Leased] {
-            let wanted = QueueClient.Wanted(
+            let wanted = JobDemand(
                 limit: poll.limit,
                 duration: poll.visibility,
                 wait: wait,
@@ -85,11 +85,7 @@ struct MessageActions: Sendable {
     /// As in SQS, a handle whose visibility has run out deletes its message too.
     func delete(_ entries: SQSRequest.Entries<LeaseToken>) -> Handling {
         .sqs(within: Deadline.holder(after: QueueBudget.search).time) {
-            _ = try await client.change(
-                entries.items,
-                in: queue,
-                by: QueueRequest.Action.acknowledge
-            )
+            _ = try await client.change(.acknowledge(entries.items), in: queue)
             return Response(sqs: try Self.results.write(entries))
         }
     }
@@ -98,12 +94,12 @@ struct MessageActions: Sendable {
         .sqs(within: Deadline.holder(after: QueueBudget.search).time) {
             var outdated: Set<LeaseToken> = []
             for (timeout, group) in Dictionary(grouping: entries.items, by: \.timeout) {
-                let over: [LeaseToken] = try await client.change(group.map(\.token), in: queue) {
+                let tokens: [LeaseToken] = group.map(\.token)
+                let action: QueueRequest.Action =
                     timeout == .zero
-                        ? .release($0, delay: .zero)
-                        : .extend($0, by: timeout, worker: client.localName)
-                }
-                outdated.formUnion(over)
+                    ? .release(tokens, delay: .zero)
+                    : .extend(tokens, by: timeout, worker: client.localName)
+                outdated.formUnion(try await client.change(action, in: queue))
             }
             let error = SQSError(
                 .messageNotInflight,

@@ -64,13 +64,11 @@ struct QueueClients {
         }
         if working.count < workers, leasing.insert(queue).inserted {
             let limit: Int = min(3, workers - working.count) + cluster.chance.index(below: 2)
-            let action = QueueRequest.Action.lease(
-                limit: limit,
-                duration: Self.leaseTime,
-                wait: .zero,
-                worker: "w"
-            )
-            ask(action, in: queue, for: .lease(from: queue), in: &cluster)
+            // Several workers of one node share a call.
+            let demands: [JobDemand] = (limit > 2 ? [limit - 1, 1] : [limit]).map {
+                JobDemand(limit: $0, duration: Self.leaseTime, wait: .zero, worker: "w\($0)")
+            }
+            ask(.lease(demands), in: queue, for: .lease(from: queue), in: &cluster)
         }
         if cluster.chance.index(below: 10) == 0 { operate(on: queue, in: &cluster) }
     }

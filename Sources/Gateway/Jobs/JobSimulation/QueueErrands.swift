@@ -201,15 +201,10 @@ struct QueueErrands {
         errand.attempt = attempt
         errand.hasAlternative = !errand.untried.isEmpty
         var request: QueueRequest = errand.request
-        if case .lease(let limit, let duration, _, let worker) = request.action {
+        if case .lease(var demands) = request.action {
             if cluster.nodes[attempt.from].watch.silent.contains(name) {
-                let action = QueueRequest.Action.lease(
-                    limit: limit,
-                    duration: duration,
-                    wait: .zero,
-                    worker: worker
-                )
-                request = QueueRequest(action, in: request.queue)
+                for index in demands.indices { demands[index].wait = .zero }
+                request = QueueRequest(.lease(demands), in: request.queue)
             } else {
                 errand.hasAlternative = true
             }

@@ -116,8 +116,8 @@ final class Writer {
 
     /// Carries out all operations of a batch, or none.
     ///
-    /// A transaction that changes nothing writes nothing, and so waits for no disk. It shows nothing
-    /// about the disk either, so one that is to try the disk writes the state.
+    /// A transaction that changes nothing writes nothing, and so waits for no disk. It shows
+    /// nothing about the disk either, so one that is to try the disk writes the state.
     ///
     /// - Returns: completions that report the answers, which are on the disk now.
     private func transact(

@@ -249,8 +249,8 @@ extension JobSyncReply {
             let limit: Int = JobSyncCall.entryLimit
             let answers: [Answer] = reader.list(atMost: limit) { reader in
                 switch reader.count(atMost: 2) {
-                case 0: .stored(reader.jobs(atMost: limit))
-                case 1: .lacking(reader.jobs(atMost: limit))
+                case 0: .stored(reader.amount(atMost: limit))
+                case 1: .lacking(reader.amount(atMost: limit))
                 default: .newer(reader.job())
                 }
             }

@@ -54,6 +54,8 @@ package enum QueueReply: Equatable, Sendable {
     case cutoff(JobPurge.Cutoff)
     /// The settings were not changed, because they have this revision already.
     case superseded(by: UInt64)
+    /// Nothing was added, since one of several idempotency keys may be known; ask for each alone.
+    case separate
 
     package func bytes(in form: JobForm) -> [UInt8] {
         var writer = JobWriter(capacity: 256, form: form)
@@ -99,6 +101,7 @@ package enum QueueReply: Equatable, Sendable {
         case .superseded(let revision):
             writer.add(12)
             writer.add(revision)
+        case .separate: writer.add(13)
         }
         return writer.bytes
     }
@@ -117,6 +120,7 @@ extension JobWriter {
         guard form >= .second else { return }
         add(optional: job.age) { $0.add($1) }
         add(optional: job.duration) { $0.add($1) }
+        if form >= .third { add(job.demand) }
     }
 
     fileprivate mutating func add(_ view: JobView) {
@@ -191,6 +195,7 @@ extension JobReader {
         case 10: .settings(optional { $0.settings() }, copies: count(atMost: 2))
         case 11: .cutoff(cutoff())
         case 12: .superseded(by: UInt64(count()))
+        case 13: .separate
         default: nil
         }
     }
@@ -202,7 +207,8 @@ extension JobReader {
             attemptLimit: count(),
             content: content(),
             age: form == .first ? nil : optional { $0.duration() },
-            duration: form == .first ? nil : optional { $0.duration() }
+            duration: form == .first ? nil : optional { $0.duration() },
+            demand: form >= .third ? count(atMost: JobDemand.limit) : 0
         )
     }
 

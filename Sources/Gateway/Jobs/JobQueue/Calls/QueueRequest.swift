@@ -1,40 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A job as its sender gives it.
-package struct NewJob: Equatable, Sendable {
-    package var id: Job.ID
-    package let choices: JobChoices
-    /// For what neither the sender nor the queue has chosen.
-    package var fallback: JobChoices?
-    package let content: JobContent
+/// What a worker asks for, or several in a row that ask alike.
+package struct JobDemand: Equatable, Sendable {
+    /// The most demands of one request; together they may have `QueueRequest.jobLimit` jobs.
+    static let limit: Int = 128
 
-    package init(id: Job.ID, _ choices: JobChoices, _ content: JobContent) {
-        self.id = id
-        self.choices = choices
-        self.content = content
-    }
+    package var limit: Int
+    /// `nil` for the lease of the queue's settings.
+    package let duration: Duration?
+    package var wait: Duration
+    package let worker: String
 
-    func options(over defaults: JobChoices?) -> JobOptions {
-        choices.over(defaults).over(fallback).options
-    }
-
-    /// What the job counts against limits.
-    package var size: Int { content.size + JobTally.bytesOfJob }
-}
-
-extension [NewJob] {
-    /// Bytes of the contents of a series; the lease of any one job reads them all.
-    private static let seriesBytes: Int = 64 << 10
-
-    /// Joins the neighbours that have the same options.
-    var series: [(ids: JobSeries, indices: Range<Int>)] {
-        var bytes: Int = 0
-        return series(by: \.id) { next, earlier in
-            if earlier.count == 1 { bytes = self[earlier.lowerBound].content.size }
-            bytes += self[next].content.size
-            return bytes <= Self.seriesBytes && self[next].choices == self[next - 1].choices
-                && self[next].fallback == self[next - 1].fallback
-        }
+    package init(limit: Int, duration: Duration?, wait: Duration, worker: String) {
+        self.limit = limit
+        self.duration = duration
+        self.wait = wait
+        self.worker = worker
     }
 }
 
@@ -47,10 +28,12 @@ package struct QueueRequest: Equatable, Sendable {
     /// The most jobs of any other request, and of its reply.
     package static let jobLimit: Int = 1_000
 
-    /// A lease without a duration lasts as long as the queue's settings say.
+    /// An extension without a duration lasts as long as the queue's settings say.
     package enum Action: Equatable, Sendable {
+        /// In the third form, the jobs may have several keys; see `QueueReply.separate`.
         case add([NewJob], minCopies: Int)
-        case lease(limit: Int, duration: Duration?, wait: Duration, worker: String)
+        /// Ends when any demand gets a job; the earlier forms carry only the first.
+        case lease([JobDemand])
         case acknowledge([LeaseToken])
         case extend([LeaseToken], by: Duration?, worker: String)
         case release([LeaseToken], delay: Duration?, FailureReport = FailureReport())
@@ -76,6 +59,38 @@ package struct QueueRequest: Equatable, Sendable {
         case settings(SettingsChange?)
         /// Announces settings that a holder has stored; the earlier forms count instead.
         case learn(StoredSettings)
+        /// Names workers that wait at the node beside those of its lease, so that they are counted.
+        case attend([String])
+
+        package static func lease(limit: Int, duration: Duration?, wait: Duration, worker: String)
+            -> Action
+        {
+            .lease([JobDemand(limit: limit, duration: duration, wait: wait, worker: worker)])
+        }
+
+        /// The leases that the action changes.
+        package var tokens: [LeaseToken] {
+            get {
+                switch self {
+                case .acknowledge(let tokens), .extend(let tokens, _, _),
+                    .release(let tokens, _, _),
+                    .giveBack(let tokens):
+                    tokens
+                default: []
+                }
+            }
+            set {
+                switch self {
+                case .acknowledge: self = .acknowledge(newValue)
+                case .extend(_, let time, let worker):
+                    self = .extend(newValue, by: time, worker: worker)
+                case .release(_, let delay, let report):
+                    self = .release(newValue, delay: delay, report)
+                case .giveBack: self = .giveBack(newValue)
+                default: break
+                }
+            }
+        }
     }
 
     package let queue: String
@@ -92,13 +107,15 @@ package struct QueueRequest: Equatable, Sendable {
     /// The earliest form in which a member does what is asked; the first drops an error's text.
     package var leastForm: JobForm {
         switch action {
+        case .add(let jobs, _) where jobs.keys.count > 1: .third
         case .add(let jobs, _):
             jobs.contains { !$0.content.encodedAttributes.isEmpty } ? .second : .first
         case .release(_, _, let report): report.isFinal ? .second : .first
         case .settings(let change): change?.values?.maxWait == nil ? .second : .third
         case .list, .show, .cancel, .run, .cutoff, .purge: .second
         case .free: .third
-        case .lease, .acknowledge, .extend, .giveBack, .listDead, .endDead, .count, .probe, .learn:
+        case .lease, .acknowledge, .extend, .giveBack, .listDead, .endDead, .count, .probe, .learn,
+            .attend:
             .first
         }
     }
@@ -115,7 +132,7 @@ package struct QueueRequest: Equatable, Sendable {
     package var wait: Duration {
         switch action {
         case .add, .settings: QueueBudget.copyLimit
-        case .lease(_, _, let wait, _): wait
+        case .lease(let demands): demands.lazy.map(\.wait).max() ?? .zero
         default: .zero
         }
     }
@@ -131,7 +148,7 @@ package struct QueueRequest: Equatable, Sendable {
         case .endDead(let ids, _), .cancel(let ids), .run(let ids), .free(let ids):
             ids.count * JobTally.bytesOfJob
         case .purge: Self.jobLimit * JobTally.bytesOfJob
-        case .lease, .listDead, .count, .probe, .list, .show, .cutoff, .settings, .learn:
+        case .lease, .listDead, .count, .probe, .list, .show, .cutoff, .settings, .learn, .attend:
             JobTally.bytesOfJob
         }
     }
@@ -160,12 +177,15 @@ extension JobWriter {
             add(0)
             add(list: jobs) { $0.add($1) }
             add(minCopies)
-        case .lease(let limit, let duration, let wait, let worker):
+        case .lease(let demands):
             add(1)
-            add(limit)
-            add(lease: duration)
-            add(wait)
-            add(worker)
+            if form >= .third { add(demands.count) }
+            for demand in demands.prefix(form >= .third ? demands.count : 1) {
+                add(demand.limit)
+                add(lease: demand.duration)
+                add(demand.wait)
+                add(demand.worker)
+            }
         case .acknowledge(let tokens): add(2, tokens)
         case .extend(let tokens, let duration, let worker):
             add(3, tokens)
@@ -219,6 +239,11 @@ extension JobWriter {
         case .learn(let settings):
             add(18)
             add(settings)
+        case .attend(let workers) where form < .third:
+            add(.extend([], by: .zero, worker: workers.first ?? ""))
+        case .attend(let workers):
+            add(19)
+            add(list: workers) { $0.add($1) }
         default: break
         }
     }
@@ -263,14 +288,13 @@ extension JobWriter {
 extension JobReader {
     fileprivate mutating func action() -> QueueRequest.Action? {
         let limit = QueueRequest.jobLimit
-        return switch count(atMost: form == .first ? 8 : form == .second ? 16 : 18) {
+        return switch count(atMost: form == .first ? 8 : form == .second ? 16 : 19) {
         case 0:
             .add(
                 list(atMost: QueueRequest.addLimit) { $0.newJob() },
                 minCopies: count(atMost: 2)
             )
-        case 1:
-            .lease(limit: count(atMost: limit), duration: lease(), wait: duration(), worker: text())
+        case 1: .lease(demands())
         case 2: .acknowledge(tokens())
         case 3: .extend(tokens(), by: lease(), worker: text())
         case 4: .release(tokens(), delay: optional { $0.duration() }, report())
@@ -288,7 +312,17 @@ extension JobReader {
         case 15: .settings(optional { $0.change() })
         case 16: .cutoff(age: duration())
         case 17: .free(ids())
-        default: storedSettings().map(QueueRequest.Action.learn)
+        case 18: storedSettings().map(QueueRequest.Action.learn)
+        default: .attend(list(atMost: limit) { $0.text() })
+        }
+    }
+
+    private mutating func demands() -> [JobDemand] {
+        var left: Int = QueueRequest.jobLimit
+        return (0..<amount(atMost: JobDemand.limit)).map { _ in
+            let limit: Int = count(atMost: left)
+            left -= limit
+            return JobDemand(limit: limit, duration: lease(), wait: duration(), worker: text())
         }
     }
 

@@ -219,7 +219,8 @@ extension JobReader {
         return job
     }
 
-    mutating func jobs(atMost limit: Int) -> Int {
+    /// A number above 0 that the earlier forms lack, where it is 1.
+    mutating func amount(atMost limit: Int) -> Int {
         guard form >= .third else { return 1 }
         let count: Int = count(atMost: limit)
         return count > 0 ? count : fail(with: 1)

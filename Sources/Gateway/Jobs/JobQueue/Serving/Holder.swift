@@ -192,17 +192,15 @@ package struct Holder: Sendable {
             return try add(jobs, minCopies, of: (request, ticket), diskRoom, in: &table, at: now)
         case .settings(let change):
             return try configure(change, of: (request, ticket), in: &table, at: now)
-        case .lease(let limit, let duration, let wait, let worker):
+        case .lease(let demands):
             guard !refusesWorkers else { return .later }
             let serves = exchange.members.servers(of: queue).first == name
-            let wait = WaitingWorkers.Wait(
-                ticket: ticket,
-                limit: limit,
-                duration: duration,
-                end: now + (serves ? wait : min(wait, Self.strayWait)),
-                worker: worker
-            )
+            let end: Instant = now + (serves ? request.wait : min(request.wait, Self.strayWait))
+            let wait = WaitingWorkers.Wait(ticket: ticket, demands: demands, start: now, end: end)
             return workers.add(wait, to: queue) ? nil : .leased([])
+        case .attend(let names):
+            for name in names { workers.note(name, of: queue, busyFor: .zero, at: now) }
+            return .outcomes([])
         case .learn(let settings):
             exchange.inquiries.learn(settings, of: queue, at: now)
             workers.wake([queue], at: now)
@@ -284,7 +282,9 @@ package struct Holder: Sendable {
         at now: Instant
     ) throws(Table.Failure) -> QueueReply? {
         let queue = asked.request.queue
-        let key: Job.ID? = jobs.first.flatMap { $0.id.hasKey ? $0.id : nil }
+        let keys: [Job.ID] = jobs.keys
+        if keys.count > 1, try !areNew(keys, in: queue, &table, at: now) { return .separate }
+        let key: Job.ID? = keys.count == 1 ? keys[0] : nil
         if let key, let count = try table.jobs(reusingKeyOf: key) {
             return .refused(.keyReused, limit: count)
         }
@@ -328,6 +328,28 @@ package struct Holder: Sendable {
         return nil
     }
 
+    /// Whether it is known at once that no job has one of these keys, and that they differ.
+    private mutating func areNew<Table: JobTable>(
+        _ keys: [Job.ID],
+        in queue: String,
+        _ table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> Bool {
+        for key in keys {
+            guard
+                try table.records(after: key.belowKey, limit: 1).first?.job.id.belowKey
+                    != key.belowKey,
+                let known = exchange.knowledge(
+                    of: .init(queue: queue, key: key),
+                    table.tally,
+                    at: now
+                ),
+                known.jobsOfKey == nil
+            else { return false }
+        }
+        return Set(keys.map(\.belowKey)).count == keys.count
+    }
+
     // MARK: Reading
 
     /// Answers a request that changes nothing, so that it needs no commit; `later` for others.
@@ -337,41 +359,21 @@ package struct Holder: Sendable {
         at now: Instant
     ) throws(Table.Failure) -> QueueReply {
         let requests = exchange.requests
-        switch request.action {
-        case .count:
-            let all: Set<String> =
-                request.queue.isEmpty
-                ? workers.queues.union(table.tally.queues.keys).union(table.tally.settings.keys)
-                : [request.queue]
-            var counts: [QueueCount] = []
-            for queue in all.sorted() {
-                var count = try requests.count(queue, in: &table, at: now)
-                count.workers = workers.count(of: queue, at: now)
-                count.standstill = workers.progress.standstill(of: count, at: now)
-                if count != QueueCount(queue: queue) { counts.append(count) }
-            }
-            return .counts(counts, limitBytes: limits.bytesOfQueue)
-        case .listDead(let after, let limit, let hasPayloads):
-            return try requests.deadLetters(
-                in: request.queue,
-                page: (after, limit),
-                hasPayloads: hasPayloads,
-                &table,
-                at: now
-            )
-        case .list(let state, let after, let limit):
-            return try requests.list(
-                state,
-                in: request.queue,
-                page: (after, limit),
-                &table,
-                at: now
-            )
-        case .show(let id): return try requests.show(id, in: &table, at: now)
-        case .probe: return .outcomes([])
-        case .cutoff(let age): return .cutoff(requests.cutoff(at: now - age))
-        default: return .later
+        guard case .count = request.action else {
+            return try requests.read(request, in: &table, at: now)
         }
+        let all: Set<String> =
+            request.queue.isEmpty
+            ? workers.queues.union(table.tally.queues.keys).union(table.tally.settings.keys)
+            : [request.queue]
+        var counts: [QueueCount] = []
+        for queue in all.sorted() {
+            var count = try requests.count(queue, in: &table, at: now)
+            count.workers = workers.count(of: queue, at: now)
+            count.standstill = workers.progress.standstill(of: count, at: now)
+            if count != QueueCount(queue: queue) { counts.append(count) }
+        }
+        return .counts(counts, limitBytes: limits.bytesOfQueue)
     }
 
     package func holdings(_ tally: JobTally) -> JobHoldings {

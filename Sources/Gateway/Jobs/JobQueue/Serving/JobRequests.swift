@@ -28,6 +28,8 @@ package struct JobRequests: Sendable {
         package var age: Duration?
         /// How long the lease lasts; a member of 0.5.0 does not say.
         package var duration: Duration?
+        /// The place in the request of the demand that has got the job.
+        package var demand: Int = 0
     }
 
     /// A lease ends with the payload that reaches this size.
@@ -112,6 +114,7 @@ package struct JobRequests: Sendable {
         limit: Int,
         for duration: Duration,
         to worker: String,
+        upTo room: Int = leaseBytes,
         in table: inout Table,
         at now: Instant
     ) throws(Table.Failure) -> [Leased] {
@@ -122,14 +125,14 @@ package struct JobRequests: Sendable {
         due.sort { $0.job.position > $1.job.position }
         var leased: [Leased] = []
         var bytes = 0
-        while leased.count < limit, bytes < Self.leaseBytes, let former = due.popLast() {
+        while leased.count < limit, bytes < room, let former = due.popLast() {
             // A lease that has run out is a failure.
             var record = former.prefix(former.job.phase == .running ? 1 : limit - leased.count)
             if !replica.mayHandOut(record, at: now) || !replica.claim(&record, at: now) {
                 // The sweep after a start may be far from this job, whose turn has come.
                 replica.doubtCopies(of: &record)
             } else if isReady(&record, at: now),
-                let contents = try table.checkedContents(of: &record, upTo: Self.leaseBytes - bytes)
+                let contents = try table.checkedContents(of: &record, upTo: room - bytes)
             {
                 replica.change(&record, at: now) { $0.lease(for: duration, to: worker, at: now) }
                 bytes += contents.reduce(0) { $0 + $1.size }

@@ -57,6 +57,29 @@ extension Job {
 
 /// How operators see and steer jobs; each member is asked for its own part.
 extension JobRequests {
+    /// Answers a request that changes nothing, except a count; `later` for others.
+    func read<Table: JobTable>(_ request: QueueRequest, in table: inout Table, at now: Instant)
+        throws(Table.Failure) -> QueueReply
+    {
+        let queue: String = request.queue
+        return switch request.action {
+        case .listDead(let after, let limit, let hasPayloads):
+            try deadLetters(
+                in: queue,
+                page: (after, limit),
+                hasPayloads: hasPayloads,
+                &table,
+                at: now
+            )
+        case .list(let state, let after, let limit):
+            try list(state, in: queue, page: (after, limit), &table, at: now)
+        case .show(let id): try show(id, in: &table, at: now)
+        case .probe: .outcomes([])
+        case .cutoff(let age): .cutoff(JobPurge.Cutoff(run: replica.run, time: now - age))
+        default: .later
+        }
+    }
+
     /// Whether this member lists and counts the job: as its primary, or for one that cannot.
     private func answers(for record: JobRecord, at now: Instant) -> Bool {
         let primary: String = record.job.primary
@@ -80,14 +103,14 @@ extension JobRequests {
         )
     }
 
-    func show<Table: JobTable>(_ id: Job.ID, in table: inout Table, at now: Instant)
+    private func show<Table: JobTable>(_ id: Job.ID, in table: inout Table, at now: Instant)
         throws(Table.Failure) -> QueueReply
     {
         guard let record = try table.job(id) else { return .jobs([], next: nil) }
         return .jobs([try view(of: record, in: &table, at: now)], next: nil)
     }
 
-    func list<Table: JobTable>(
+    private func list<Table: JobTable>(
         _ state: JobView.State,
         in queue: String,
         page: (after: JobPosition?, limit: Int),
@@ -136,7 +159,7 @@ extension JobRequests {
         return range
     }
 
-    func deadLetters<Table: JobTable>(
+    private func deadLetters<Table: JobTable>(
         in queue: String,
         page: (after: Job.ID?, limit: Int),
         hasPayloads: Bool,
@@ -201,8 +224,6 @@ extension JobRequests {
         replica.change(&record, at: now) { $0.finish(at: now, isCancelled: true) }
         try table.save(record)
     }
-
-    func cutoff(at time: Instant) -> JobPurge.Cutoff { .init(run: replica.run, time: time) }
 
     func purge<Table: JobTable>(
         _ purge: JobPurge,

@@ -6,11 +6,14 @@ import Determinism
 struct WaitingWorkers: Sendable {
     struct Wait: Sendable {
         let ticket: Holder.Ticket
-        let limit: Int
-        /// `nil` for the queue's lease.
-        let duration: Duration?
+        let demands: [JobDemand]
+        let start: Instant
         let end: Instant
-        let worker: String
+
+        /// The demands whose wait is not over, by their places; at the end, the last ones.
+        func open(at now: Instant) -> [(offset: Int, element: JobDemand)] {
+            demands.enumerated().filter { start + $1.wait >= min(now, end) }
+        }
     }
 
     private struct Line: Sendable {
@@ -95,10 +98,17 @@ struct WaitingWorkers: Sendable {
             guard var line = lines.removeValue(forKey: queue) else { continue }
             for (wait, reply) in try serve(&line, of: queue, by: &source, in: &table, at: now) {
                 queueOfTicket[wait.ticket] = nil
-                let lease: Duration? =
-                    if case .leased(let jobs) = reply { jobs.first?.duration } else { nil }
-                note(wait.worker, of: queue, busyFor: lease ?? .zero, at: now)
-                if lease != nil { progress.move(queue, at: now) }
+                let jobs: [JobRequests.Leased] =
+                    if case .leased(let jobs) = reply { jobs } else { [] }
+                for (_, demand) in wait.open(at: now) {
+                    note(demand.worker, of: queue, busyFor: .zero, at: now)
+                }
+                for (index, job) in jobs.enumerated()
+                where index == 0 || jobs[index - 1].demand != job.demand {
+                    let worker: String = wait.demands[job.demand].worker
+                    note(worker, of: queue, busyFor: job.duration ?? .zero, at: now)
+                }
+                if !jobs.isEmpty { progress.move(queue, at: now) }
                 outputs.append(.reply(reply, to: wait.ticket))
             }
             guard !line.waits.isEmpty else { continue }
@@ -169,17 +179,28 @@ struct WaitingWorkers: Sendable {
         var hasMore = true
         while hasMore, leases.count < waits.count, bytes < leaseBytes, searched < searchLimit {
             let wait = waits[leases.count]
-            let jobs = try requests.lease(
-                from: queue,
-                limit: wait.limit,
-                for: wait.duration ?? duration,
-                to: wait.worker,
-                in: &table,
-                at: now
-            )
-            hasMore = table.tally.changedQueues.remove(queue) != nil
-            bytes += jobs.reduce(0) { $0 + $1.content.size + JobTally.bytesOfJob }
-            if jobs.isEmpty { searched += max(1, wait.limit) } else { leases.append(jobs) }
+            var jobs: [JobRequests.Leased] = []
+            var room: Int = JobRequests.leaseBytes
+            for (place, demand) in wait.open(at: now) where hasMore && room > 0 {
+                let own: [JobRequests.Leased] = try requests.lease(
+                    from: queue,
+                    limit: demand.limit,
+                    for: demand.duration ?? duration,
+                    to: demand.worker,
+                    upTo: room,
+                    in: &table,
+                    at: now
+                )
+                hasMore = table.tally.changedQueues.remove(queue) != nil
+                if own.isEmpty { searched += max(1, demand.limit) }
+                for var job in own {
+                    job.demand = place
+                    room -= job.content.size
+                    jobs.append(job)
+                }
+            }
+            bytes += JobRequests.leaseBytes - room + jobs.count * JobTally.bytesOfJob
+            if !jobs.isEmpty { leases.append(jobs) }
         }
         return (leases, hasMore)
     }
@@ -207,6 +228,7 @@ struct WaitingWorkers: Sendable {
 
     func count(of queue: String, at now: Instant) -> Int {
         let recent = present[queue]?.filter { $0.value > now }.keys.map(\.self) ?? []
-        return Set(recent + (lines[queue]?.waits.map(\.worker) ?? [])).count
+        let waiting = lines[queue]?.waits.flatMap { $0.open(at: now).map(\.element.worker) } ?? []
+        return Set(recent + waiting).count
     }
 }

@@ -49,7 +49,7 @@ extension Job.ID {
     package var hasKey: Bool { self >> 127 == 1 }
 
     /// The id below all ids that have this id's key.
-    var belowKey: Job.ID { (self >> 64) << 64 - 1 }
+    var belowKey: Job.ID { ((self >> 64) << 64) &- 1 }
 
     /// The job's place in its request, from 0.
     var line: Int { Int((self >> 24) & 0xFFFF) }

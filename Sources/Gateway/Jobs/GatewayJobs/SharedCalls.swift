@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import GatewayRequests
+import Reactor
+import Synchronization
+
+/// Lets the requests that reach this node during a call share the next one.
+///
+/// A request that finds no call of its `Key` open goes at once, so a single client waits for
+/// nothing. The others wait until that call ends, they fill a call, or `holdTime` is over; so a
+/// holder that hangs delays each request only once.
+final class SharedCalls<Key: Hashable & Sendable, Request: Sendable, Answer: Sendable>: Sendable {
+    /// Carries the requests out, and returns an answer for each.
+    typealias Carry = @Sendable (Key, [Request]) async -> [Answer]
+
+    /// The size of requests; a larger call would save no more work.
+    struct Load: Sendable {
+        var jobs: Int = 0
+        var bytes: Int = 0
+
+        fileprivate var isFull: Bool { jobs >= 256 || bytes >= 256 << 10 }
+    }
+
+    private struct Batch: Sendable {
+        var requests: [Request] = []
+        var waiters: [CheckedContinuation<Answer, Never>] = []
+        var load = Load()
+        var start: Instant = .distantFuture
+    }
+
+    private struct Line: Sendable {
+        var openCalls: Int = 0
+        var next = Batch()
+
+        mutating func depart() -> Batch? {
+            guard !next.requests.isEmpty else { return nil }
+            openCalls += 1
+            return exchange(&next, with: Batch())
+        }
+    }
+
+    private static var holdTime: Duration { .milliseconds(100) }
+
+    private let carry: Carry
+    private let lines = Mutex<[Key: Line]>([:])
+    private let alarm = Alarm()
+
+    init(_ carry: @escaping Carry) { self.carry = carry }
+
+    func ask(_ request: Request, of load: Load, in key: Key) async -> Answer {
+        let goesAlone: Bool = lines.withLock { lines in
+            guard lines[key] == nil || load.isFull else { return false }
+            lines[key, default: Line()].openCalls += 1
+            return true
+        }
+        guard !goesAlone else {
+            defer { endCall(of: key) }
+            return await carry(key, [request])[0]
+        }
+        return await withCheckedContinuation { waiter in
+            let now: Instant = MonotonicClock.now
+            let full: Batch? = lines.withLock { lines in
+                var line: Line = lines.removeValue(forKey: key) ?? Line()
+                defer { lines[key] = line }
+                line.next.requests.append(request)
+                line.next.waiters.append(waiter)
+                line.next.load.jobs += max(1, load.jobs)
+                line.next.load.bytes += load.bytes
+                line.next.start = min(line.next.start, now)
+                return line.openCalls == 0 || line.next.load.isFull ? line.depart() : nil
+            }
+            if let full { call(full, of: key) } else { wake(at: now + Self.holdTime) }
+        }
+    }
+
+    private func call(_ batch: Batch, of key: Key) {
+        Task {
+            let answers: [Answer] = await carry(key, batch.requests)
+            endCall(of: key)
+            for (waiter, answer) in zip(batch.waiters, answers) { waiter.resume(returning: answer) }
+        }
+    }
+
+    private func endCall(of key: Key) {
+        let next: Batch? = lines.withLock { lines in
+            guard var line = lines.removeValue(forKey: key) else { return nil }
+            line.openCalls -= 1
+            let next: Batch? = line.depart()
+            if line.openCalls > 0 { lines[key] = line }
+            return next
+        }
+        if let next { call(next, of: key) }
+    }
+
+    private func wake(at time: Instant) {
+        alarm.set(to: time) { [weak self] in
+            guard let self else { return }
+            let now: Instant = MonotonicClock.now
+            let (overdue, next): ([(Key, Batch)], Instant?) = lines.withLock { lines in
+                let keys: [Key] = lines.filter { $1.next.start + Self.holdTime <= now }.map(\.key)
+                let batches = keys.compactMap { key in lines[key]?.depart().map { (key, $0) } }
+                return (batches, lines.values.map(\.next.start).min())
+            }
+            for (key, batch) in overdue { call(batch, of: key) }
+            if let next, next < .distantFuture { wake(at: next + Self.holdTime) }
+        }
+    }
+}
