@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Counts the instructions of one request with callgrind, for pingd and for haproxy.
+"""Counts the instructions of one request, for pingd and for haproxy, and those of a job.
 
-The count is that of the thread that serves, between two moments under load. The other threads work
+A request counts in the thread that serves, between two moments under load. The other threads work
 by the clock, which valgrind does not slow down. With --check, pingd must keep the budgets of
 budgets.json. That count has one client, since requests that arrive together share a turn of the
 loop, and more do so on a slower machine. Called by: scripts/bench instructions, .ci/run
@@ -13,16 +13,13 @@ import contextlib
 import http.client
 import json
 import os
-import random
-import re
-import socket
-import subprocess
 import sys
 import tempfile
-import time
-from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
+
+import counted_jobs
+from counting import counted, free_ports, quietly, running, stripped, total, wait_until
 
 BUDGETS: Path = Path(__file__).with_name("budgets.json")
 # A count far below its budget fails too, so that a gain is recorded, and then kept.
@@ -59,45 +56,6 @@ CASES: dict[str, Case] = {
     "instances": Case("with 500 instances", instances=500),
     "members": Case("GET /members", instances=0),
 }
-
-
-def free_ports(count: int) -> list[int]:
-    """Ports below those that the system gives to connections."""
-    ports: list[int] = []
-    for port in random.sample(range(20000, 32000), 200):
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("", port))
-            ports.append(port)
-    return ports[:count]
-
-
-def quietly(*command: str | Path) -> str:
-    return subprocess.run(command, check=True, capture_output=True, text=True).stdout
-
-
-@contextlib.contextmanager
-def running(command: list[str], log: Path) -> Iterator[subprocess.Popen[bytes]]:
-    with log.open("w") as output:
-        process = subprocess.Popen(command, stdout=output, stderr=output)
-    try:
-        yield process
-    except BaseException:
-        print(log.read_text(), file=sys.stderr)
-        raise
-    finally:
-        process.kill()
-        process.wait()
-
-
-def wait_until(holds: Callable[[], bool], what: str) -> None:
-    """A program starts slowly under valgrind."""
-    end = time.monotonic() + 180
-    while time.monotonic() < end:
-        with contextlib.suppress(ConnectionError):
-            if holds():
-                return
-        time.sleep(0.2)
-    raise TimeoutError(what)
 
 
 class Stage:
@@ -146,10 +104,8 @@ class Stage:
         return ["haproxy", "-db", "-f", str(file)]
 
     def pingd(self, program: str) -> list[str]:
-        # Valgrind cannot read all debug information that Swift's linker writes.
-        copy = self.folder / "pingd"
-        quietly("strip", "--strip-debug", "-o", copy, program)
-        command = [str(copy), "--name", "a", "--bind", f"127.0.0.1:{self.gossip}"]
+        command = [stripped(program, self.folder), "--name", "a"]
+        command += ["--bind", f"127.0.0.1:{self.gossip}"]
         command += ["--http", f"127.0.0.1:{self.api}", "--http-threads", "1"]
         command += ["--service-register", "127.0.0.0/8", "--service-check-interval", "10m"]
         command += ["--publish", f"{HOST}=shop", "--public-listen"]
@@ -188,10 +144,8 @@ def count(case: Case, program: str | None, is_alone: bool = False) -> int:
     with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as programs:
         stage = Stage(case, Path(name), is_alone)
         programs.enter_context(running(stage.nginx(), stage.folder / "nginx.log"))
-        command = ["valgrind", "--quiet", "--tool=callgrind", "--fair-sched=yes"]
-        command += ["--instr-atstart=no", "--separate-threads=yes"]
-        command += [f"--callgrind-out-file={name}/count"]
-        command += stage.pingd(program) if program else stage.haproxy()
+        command = stage.pingd(program) if program else stage.haproxy()
+        command = counted(command, stage.folder / "count")
         pid = str(programs.enter_context(running(command, stage.folder / "log")).pid)
         if program:
             stage.register()
@@ -209,10 +163,6 @@ def count(case: Case, program: str | None, is_alone: bool = False) -> int:
         return max(threads) // REQUESTS
 
 
-def total(dump: Path) -> int:
-    return int(re.findall(r"^totals: (\d+)", dump.read_text(), re.MULTILINE)[0])
-
-
 def check(program: str) -> bool:
     """The budgets hold for the instructions of one kind of processor."""
     budgets: dict[str, int] = json.loads(BUDGETS.read_text()).get(os.uname().machine, {})
@@ -220,8 +170,12 @@ def check(program: str) -> bool:
         print(f"{BUDGETS.name} has no budgets for {os.uname().machine}; nothing is checked")
     holds = True
     for name, budget in budgets.items():
-        found = count(CASES[name], program, is_alone=True)
-        print(f"{CASES[name].title}: {found:,} instructions; the budget is {budget:,}")
+        if name in CASES:
+            title, found = CASES[name].title, count(CASES[name], program, is_alone=True)
+        else:
+            load = counted_jobs.LOADS[name]
+            title, found = load.title, counted_jobs.count(load, program)
+        print(f"{title}: {found:,} instructions; the budget is {budget:,}")
         if not LOWEST_SHARE * budget <= found <= budget:
             print("  too many" if found > budget else f"  lower the budget in {BUDGETS.name}")
             holds = False
@@ -240,6 +194,9 @@ def main() -> int:
         own = count(case, arguments.program)
         peer = count(case, None) if case.instances else None
         print(f"{case.title:40}{own:10,}" + (f"{peer:10,}{own / peer:8.2f}" if peer else ""))
+    print("\ninstructions of three nodes")
+    for load in counted_jobs.LOADS.values():
+        print(f"{load.title:40}{counted_jobs.count(load, arguments.program):10,}")
     return 0
 
 

@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Counts the instructions that three nodes together take to add, lease and acknowledge a job.
+
+Clients ask each node in turn. Work by the clock is in the count, so the nodes gossip and probe
+seldom.
+"""
+
+import contextlib
+import http.client
+import json
+import tempfile
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from counting import counted, free_ports, quietly, running, stripped, total, wait_until
+
+NODES: int = 3
+
+
+@dataclass(frozen=True)
+class Load:
+    """In each round, all clients add `size` jobs at once, then lease, and then acknowledge."""
+
+    title: str
+    rounds: int
+    size: int = 1
+    clients: int = 1
+    has_keys: bool = False
+
+
+LOADS: dict[str, Load] = {
+    "batches": Load("a job in batches", rounds=12, size=1000),
+    "keys": Load("the same with idempotency keys", rounds=12, size=1000, has_keys=True),
+    "crowd": Load("one job a request, 63 clients", rounds=9, clients=63),
+    "alone": Load("one job a request, alone", rounds=90),
+}
+
+
+class Client:
+    """One connection to a node."""
+
+    def __init__(self, port: int) -> None:
+        self.link = http.client.HTTPConnection("127.0.0.1", port, timeout=120)
+
+    def post(self, route: str, body: str = "", key: str | None = None) -> None:
+        fields = {"Content-Type": "application/x-ndjson" if "\n" in body else "application/json"}
+        if key:
+            fields["Idempotency-Key"] = key
+        self.link.request("POST", f"/queues/counted/{route}", body, fields)
+
+    def answer(self) -> dict[str, Any]:
+        response = self.link.getresponse()
+        body: dict[str, Any] = json.load(response)
+        if response.status != 200:
+            raise RuntimeError(body)
+        return body
+
+
+def holders_known(port: int) -> int:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=120)) as link:
+        link.request("GET", "/members")
+        return link.getresponse().read().count(b'"pingd.jobs":"h')
+
+
+def work(load: Load, ports: list[int], number: int) -> None:
+    """One round, with payloads of 80 to 120 bytes."""
+    clients = [Client(ports[(number + index) % NODES]) for index in range(load.clients)]
+    for index, client in enumerate(clients):
+        texts = (f"{number} {index} {job} ".ljust(80 + job % 41, "x") for job in range(load.size))
+        lines = "\n".join(json.dumps({"text": text}) for text in texts)
+        client.post("jobs", lines, f"{number}-{index}" if load.has_keys else None)
+    for client in clients:
+        client.answer()
+    for client in clients:
+        client.post(f"lease?limit={load.size}&wait=60s&lease=1h")
+    leases = [[job["token"] for job in client.answer()["jobs"]] for client in clients]
+    for client, tokens in zip(clients, leases, strict=True):
+        client.post("ack", json.dumps({"tokens": tokens}))
+    for client in clients:
+        if client.answer()["done"] != load.size:
+            raise RuntimeError("a worker has got too few jobs")
+        client.link.close()
+
+
+def count(load: Load, program: str) -> int:
+    with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as programs:
+        folder = Path(name)
+        pingd = stripped(program, folder)
+        free = free_ports(2 * NODES)
+        gossip, ports = free[:NODES], free[NODES:]
+        pids: list[str] = []
+        for node in range(NODES):
+            command = [pingd, "--name", f"node{node}", "--data-dir", f"{folder}/disk{node}"]
+            command += ["--bind", f"127.0.0.1:{gossip[node]}", "--http", f"127.0.0.1:{ports[node]}"]
+            command += ["--probe-interval", "1m", "--probe-timeout", "30s"]
+            command += [f"--join=127.0.0.1:{port}" for port in gossip[:node]]
+            command = counted(command, folder / f"count{node}")
+            pids.append(str(programs.enter_context(running(command, folder / f"log{node}")).pid))
+        wait_until(lambda: all(holders_known(port) == NODES for port in ports), "no holders")
+        for number in range(NODES):
+            work(load, ports, number)
+        quietly("callgrind_control", "--instr=on", *pids)
+        for number in range(load.rounds):
+            work(load, ports, NODES + number)
+        quietly("callgrind_control", "--dump", *pids)
+        jobs = load.rounds * load.clients * load.size
+        return sum(map(total, folder.glob("count?.1-*"))) // jobs
