@@ -264,18 +264,36 @@ struct LineScanner: Equatable, Sendable {
         -> Found
     {
         let stop: Int = min(bytes.count, lineStart + limit + 1)
-        let index: Int = max(scanned, bytes.firstControl(from: scanned, to: stop))
+        let index: Int = bytes.firstControl(from: scanned, to: stop)
+        guard index < stop, index &+ 2 <= bytes.count,
+            bytes.holds("\r\n", at: Range(uncheckedBounds: (index, index &+ 2)))
+        else { return judge(max(scanned, index), of: bytes, stop, limit, isLenient) }
+        return takeLine(to: index, next: index &+ 2)
+    }
+
+    @inline(__always)
+    private mutating func takeLine(to end: Int, next: Int) -> Found {
+        defer { (lineStart, scanned) = (next, next) }
+        return .line(Range(uncheckedBounds: (lineStart, end)))
+    }
+
+    /// The search has ended at `index`, where no CRLF stands.
+    @inline(never)
+    private mutating func judge(
+        _ index: Int,
+        of bytes: borrowing Span<UInt8>,
+        _ stop: Int,
+        _ limit: Int,
+        _ isLenient: Bool
+    ) -> Found {
         let isCarriageReturn: Bool = index < stop && bytes[index] == ASCII.carriageReturn
         guard index < stop, !isCarriageReturn || index &+ 1 < bytes.count else {
             scanned = index
             return index &- lineStart > limit ? .tooLong : .more
         }
-        let end: Int = isCarriageReturn ? index &+ 1 : index
-        guard bytes[end] == ASCII.lineFeed else {
+        guard bytes[index] == ASCII.lineFeed else {
             return .flaw(isCarriageReturn ? .bareCarriageReturn : .controlCharacter)
         }
-        guard isCarriageReturn || isLenient else { return .flaw(.bareLineFeed) }
-        defer { (lineStart, scanned) = (end &+ 1, end &+ 1) }
-        return .line(Range(uncheckedBounds: (lineStart, index)))
+        return isLenient ? takeLine(to: index, next: index + 1) : .flaw(.bareLineFeed)
     }
 }

@@ -60,12 +60,10 @@ package struct HeaderFields: Sendable {
             self.init(field, isClean: bytes.isFieldValue(value), isLine: false, in: bytes)
         }
 
-        /// The same field in a text that has `count` more bytes before it.
-        func moved(by count: Int) -> Entry {
-            var moved: Entry = self
-            moved.nameStart &+= UInt32(count)
-            moved.valueStart &+= UInt32(count)
-            return moved
+        /// For a text that has `count` more bytes before it.
+        fileprivate mutating func move(by count: UInt32) {
+            nameStart &+= count
+            valueStart &+= count
         }
 
         var nameLength: Int { Int(nameCount) }
@@ -164,18 +162,35 @@ package struct HeaderFields: Sendable {
             summary = Summary(byteCount: summary.byteCount, entryStart: summary.entryStart)
         }
 
+        /// Adds entries of a text that now begins at `start`; they may lie in this editor's room.
+        @inline(__always)
+        mutating func add(
+            _ entries: UnsafeBufferPointer<Entry>,
+            movedBy start: Int,
+            except roles: FieldRoles
+        ) {
+            var sum: Summary = summary
+            let offset = UInt32(start)
+            let end: Int = sum.entryEnd &+ entries.count &* entryBytes
+            precondition(end <= bytes.count &- tailBytes, "more fields than there is room for")
+            guard let first = entries.baseAddress, let base = bytes.baseAddress else { return }
+            var next = UnsafeMutableRawPointer(base + sum.entryEnd)
+            for index in 0..<entries.count where !first[index].roles.meets(roles) {
+                sum.add(first[index].token, first[index].roles)
+                next.copyMemory(from: first + index, byteCount: entryBytes)
+                if offset > 0 { next.assumingMemoryBound(to: Entry.self).pointee.move(by: offset) }
+                next += entryBytes
+            }
+            summary = sum
+        }
+
         /// Closes the gaps of the entries that have one of the roles.
         @inline(__always)
         mutating func removeEntries(with roles: FieldRoles) {
-            var kept = Summary(byteCount: summary.byteCount, entryStart: summary.entryStart)
-            let room = UnsafeMutableRawBufferPointer(bytes)[summary.entryStart..<summary.entryEnd]
-            UnsafeMutableRawBufferPointer(rebasing: room).withMemoryRebound(to: Entry.self) { all in
-                for index in all.indices where !all[index].roles.meets(roles) {
-                    if kept.count < index { all[kept.count] = all[index] }
-                    kept.add(all[index].token, all[index].roles)
-                }
-            }
-            summary = kept
+            let room = UnsafeRawBufferPointer(bytes)[summary.entryStart..<summary.entryEnd]
+            removeEntries()
+            let all = UnsafeRawBufferPointer(rebasing: room).assumingMemoryBound(to: Entry.self)
+            add(all, movedBy: 0, except: roles)
         }
     }
 

@@ -6,6 +6,8 @@ struct HeadParser: Equatable, Sendable {
     private var line: RequestLine?
     private var section = FieldSection()
     private var fields = HeaderFields()
+    /// Whether the method is HEAD, as far as it has been parsed.
+    private(set) var isHead: Bool = false
 
     enum Progress {
         case more
@@ -13,21 +15,23 @@ struct HeadParser: Equatable, Sendable {
         case complete(RequestHead, Int)
     }
 
-    /// Whether the method is HEAD, as far as it has been parsed.
-    var isHead: Bool { line?.method == .head }
-
     /// Continues to parse; `bytes` must begin with the head at each call.
     mutating func advance(
         _ bytes: borrowing Span<UInt8>,
         _ limits: HeadLimits
     ) throws(HTTPFault) -> Progress {
-        if case .none = line { line = try readFirstLine(bytes, limits) }
-        guard let line else { return .more }
+        guard let line = try scanner.lineStart == 0 ? readFirstLine(bytes, limits) : line else {
+            return .more
+        }
+        isHead = line.method == .head
         // Most requests come whole, and alone.
         if fields.isEmpty {
             fields.reserve(min(bytes.count, 1_024), fields: FieldSection.usualCount)
         }
-        guard try section.read(bytes, with: &scanner, into: &fields, limits) else { return .more }
+        guard try section.read(bytes, with: &scanner, into: &fields, limits) else {
+            self.line = line
+            return .more
+        }
         let length: BodyLength = try section.facts.bodyLength(line.version)
         let head = RequestHead(
             exchange(&fields, with: HeaderFields()),

@@ -37,6 +37,7 @@ extension HeaderFields {
         other.storage.withUnsafeBufferPointer { append(token, bytes: Bytes(rebasing: $0[value])) }
     }
 
+    @inline(__always)
     private mutating func append(_ token: FieldToken, bytes value: Bytes) {
         let name = Bytes(start: token.name.utf8Start, count: token.name.utf8CodeUnitCount)
         append(FieldName(token), name, value)
@@ -57,9 +58,7 @@ extension HeaderFields {
         edit(bytes: count, fields: other.count) { editor in
             other.withParts { text, entries in
                 let start: Int = editor.write { $0.put(text.span, 0..<count) }.lowerBound
-                for entry in entries where !entry.roles.meets(unwanted) {
-                    editor.add(entry.moved(by: start))
-                }
+                editor.add(entries, movedBy: start, except: unwanted)
             }
         }
     }

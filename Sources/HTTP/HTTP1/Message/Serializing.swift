@@ -141,7 +141,7 @@ extension HeaderFields {
 extension ServerResponse {
     /// The same with `Date`; the connection adds the length and the request's ID.
     package func withFields(_ body: (UnsafeBufferPointer<HeaderFields.Field>) -> Void) {
-        withDate { value in
+        head.fields.withDate(or: date) { value in
             let name: StaticString = "date"
             let date: HeaderFields.Field = (
                 .init(start: name.utf8Start, count: name.utf8CodeUnitCount), value

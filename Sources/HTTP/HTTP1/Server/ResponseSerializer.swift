@@ -11,7 +11,7 @@ package struct ServerResponse {
     package var body: [UInt8] = []
     /// Sent as `X-Request-Id`.
     package let requestID: String?
-    private let date: HTTPDate
+    let date: HTTPDate
 
     /// A response of this node.
     package init(
@@ -35,11 +35,13 @@ package struct ServerResponse {
 
     package var status: HTTPStatus { head.status }
     var asksToClose: Bool { head.fields.asksToClose }
+}
 
+extension HeaderFields {
     /// Lends the value of `Date`.
     @inline(__always)
-    func withDate(_ body: (HeaderFields.Bytes) -> Void) {
-        guard !head.fields.contains(.date) else { return head.fields.withValue(of: .date, body) }
+    func withDate(or date: HTTPDate, _ body: (Bytes) -> Void) {
+        guard !contains(.date) else { return withValue(of: .date, body) }
         date.field.withUnsafeBufferPointer { body(.init(rebasing: $0[HTTPDate.name.count...])) }
     }
 }
@@ -101,21 +103,21 @@ struct ResponseSerializer {
     static let largeBodyBytes = 8 * 1024
 
     /// Appends the head of a response whose content has `length` bytes, unless there is `framing`.
-    func append(headOf response: borrowing ServerResponse, length: Int, to output: inout [UInt8]) {
+    func append(headOf response: ServerResponse, length: Int, to output: inout [UInt8]) {
         let id: String? = response.requestID
-        let capacity: Int =
-            208 + response.head.fields.lineBytes + (id?.utf8.count ?? 0) + keepAlive.count
+        let (status, fields, date) = (response.status, response.head.fields, response.date)
+        let capacity: Int = 208 + fields.lineBytes + (id?.utf8.count ?? 0) + keepAlive.count
         ShortText.append(to: &output, capacity: capacity) { text in
-            text.put(statusLine: response.status)
-            text.put(response.head.fields, except: .framing | .stamp)
+            text.put(statusLine: status)
+            text.put(fields, except: .framing | .stamp)
             text.put("\r\nDate: ")
-            response.withDate { text.put(value: $0.span) }
+            fields.withDate(or: date) { text.put(value: $0.span) }
             if let id {
                 text.put("\r\nX-Request-Id: ")
                 text.put(value: id)
             }
             if !closes { keepAlive.withUnsafeBufferPointer { text.put(bytes: $0) } }
-            putEnd(response.status, length: length, &text)
+            putEnd(status, length: length, &text)
         }
     }
 

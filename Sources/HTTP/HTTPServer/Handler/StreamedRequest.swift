@@ -5,7 +5,8 @@ import Determinism
 /// What a `Session` or an `HTTP2Stream` knows of its request while it is a listener's `Client`.
 struct StreamedRequest {
     let listener: any ClientListener
-    private var timeout: Duration
+    /// In nanoseconds; with a `Duration`, each copy of this value would go through the runtime.
+    private var timeout: Int64
     private var isUpgraded: Bool = false
     /// When the listener is overdue; `nil` once a response over HTTP has begun.
     var deadline: Instant?
@@ -17,7 +18,7 @@ struct StreamedRequest {
 
     init(_ listener: any ClientListener, timeout: Duration, at now: Instant) {
         self.listener = listener
-        self.timeout = timeout
+        self.timeout = timeout.nanoseconds
         deadline = now + timeout
     }
 
@@ -32,7 +33,7 @@ struct StreamedRequest {
     }
 
     mutating func progress(at now: Instant) {
-        if !hasBegun || isUpgraded { deadline = now + timeout }
+        if !hasBegun || isUpgraded { deadline = now + .nanoseconds(timeout) }
     }
 
     mutating func beginResponse() { (hasBegun, deadline) = (true, nil) }
@@ -40,7 +41,7 @@ struct StreamedRequest {
     /// Expects the bytes of another protocol instead of a body.
     mutating func upgrade(idle: Duration, at now: Instant) {
         (hasBegun, hasEnded, isUpgraded) = (true, false, true)
-        timeout = idle
+        timeout = idle.nanoseconds
         progress(at: now)
     }
 }

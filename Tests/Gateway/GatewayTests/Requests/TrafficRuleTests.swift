@@ -11,11 +11,11 @@ import Testing
 
 /// When requests count as failing and instances as flapping, on a virtual clock.
 @Suite(.scoped) struct TrafficRuleTests {
-    private let good = RequestResult(status: 200, wait: .milliseconds(9))
+    private let good = RequestResult(status: 200, nanoseconds: 9_000_000)
     private let bad = RequestResult(
         status: 500,
         failure: RequestFailure("status 500"),
-        wait: .milliseconds(900)
+        nanoseconds: 900_000_000
     )
     private let api: ServiceName
 

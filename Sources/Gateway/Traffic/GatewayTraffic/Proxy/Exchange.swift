@@ -278,8 +278,7 @@ extension Exchange: ClientListener {
 
     func clientEnded(trailers sent: HeaderFields) {
         guard state.body.end() else { return }
-        let trailers: HeaderFields = state.ingress?.keep(trailers: sent) ?? sent
-        state.finishBody(with: trailers)
+        state.finishBody(with: state.ingress?.keep(trailers: sent) ?? sent)
     }
 
     func clientTook(_ count: Int) { consume(state.download?.taken(count) ?? count) }

@@ -90,7 +90,8 @@ package final class RequestMonitor: NodeFeature {
         let status: Int = record.status ?? 0
         let responded: Instant? = record.response?.at
         func result(since start: Instant) -> RequestResult {
-            RequestResult(status: status, failure: failure, wait: responded.map { $0 - start })
+            let wait: Int64? = responded.map { $0.nanoseconds - start.nanoseconds }
+            return RequestResult(status: status, failure: failure, nanoseconds: wait)
         }
         let whole: RequestResult = result(since: record.start)
         add(whole, to: service, at: now)

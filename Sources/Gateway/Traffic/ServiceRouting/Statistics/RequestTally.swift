@@ -42,11 +42,10 @@ package struct RequestResult: Sendable {
     /// - Parameters:
     ///   - status: 0 without an HTTP response.
     ///   - failure: `nil` unless the service is to blame.
-    ///   - wait: the time until the application's response began, if it did.
-    package init(status: Int, failure: RequestFailure? = nil, wait: Duration? = nil) {
+    ///   - nanoseconds: the time until the application's response began, if it did.
+    package init(status: Int, failure: RequestFailure? = nil, nanoseconds: Int64? = nil) {
         self.status = status
         self.failure = failure
-        let nanoseconds: Int64? = wait?.nanoseconds
         bucket = nanoseconds.map(ResponseTimes.bucket)
         seconds = Double(nanoseconds ?? 0) / 1e9
     }
