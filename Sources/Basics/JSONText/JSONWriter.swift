@@ -21,11 +21,12 @@ package struct JSONWriter {
 
     /// Writes a key that needs no escapes; write its value next.
     package mutating func key(_ key: StaticString) {
-        separate()
-        bytes.append(UInt8(ascii: "\""))
-        key.withUTF8Buffer { bytes.append(contentsOf: $0) }
-        bytes.append(UInt8(ascii: "\""))
-        bytes.append(UInt8(ascii: ":"))
+        ShortText.append(to: &bytes, capacity: key.utf8CodeUnitCount + 4) { [commaDue] text in
+            if commaDue { text.put(",") }
+            text.put("\"")
+            text.put(key)
+            text.put("\":")
+        }
         commaDue = false
     }
 
@@ -204,6 +205,10 @@ package enum JSONEscaping: Sendable {
         var start: Int = 0
         var index: Int = 0
         while index < text.count {
+            if self == .required, index &+ 8 <= text.count, Self.isPlain(eightAt: index, of: text) {
+                index &+= 8
+                continue
+            }
             guard !isPlain(text[index]) else {
                 index &+= 1
                 continue
@@ -233,6 +238,16 @@ package enum JSONEscaping: Sendable {
             append(utf8: utf8, to: &quoted)
             quoted.dropFirst().dropLast().withUnsafeBufferPointer(body)
         }
+    }
+
+    @inline(__always)
+    private static func isPlain(eightAt index: Int, of text: UnsafeBufferPointer<UInt8>) -> Bool {
+        let word = UnsafeRawBufferPointer(text).loadUnaligned(
+            fromByteOffset: index,
+            as: UInt64.self
+        )
+        return word.marks(below: 0x20) | word.marks(of: 0x7F) | word.marks(of: UInt8(ascii: "\""))
+            | word.marks(of: UInt8(ascii: "\\")) == 0
     }
 
     /// Whether a byte of UTF-8 is never part of an escaped character.

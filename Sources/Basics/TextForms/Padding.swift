@@ -28,22 +28,17 @@ extension Sequence<UInt8> {
     /// Two lower-case hexadecimal digits for each byte.
     @inlinable
     package var hexadecimal: String {
-        var text: [UInt8] = []
-        text.append(inHexadecimal: self)
-        return String(decoding: text, as: UTF8.self)
+        Array(self).withUnsafeBytes { String(inHexadecimal: $0) }
     }
 }
 
-extension [UInt8] {
-    @inlinable
-    package mutating func append(inHexadecimal bytes: some Sequence<UInt8>) {
-        func digit(_ value: UInt8) -> UInt8 {
-            value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "a") + value - 10
-        }
-        reserveCapacity(64)
-        for byte in bytes {
-            append(digit(byte >> 4))
-            append(digit(byte & 15))
+extension String {
+    @usableFromInline
+    package init(inHexadecimal bytes: UnsafeRawBufferPointer) {
+        self.init(unsafeUninitializedCapacity: 2 * bytes.count) { buffer in
+            var text = ShortText(buffer: buffer)
+            text.put(inHexadecimal: bytes)
+            return text.written.count
         }
     }
 }

@@ -66,6 +66,16 @@ package struct ShortText {
         }
     }
 
+    /// Writes two lower-case digits for each byte.
+    package mutating func put(inHexadecimal bytes: UnsafeRawBufferPointer) {
+        let digits: UnsafePointer<UInt8> = ("0123456789abcdef" as StaticString).utf8Start
+        guard let target = take(2 * bytes.count) else { return }
+        for index in bytes.indices {
+            target[2 &* index] = digits[Int(bytes[index] >> 4)]
+            target[2 &* index &+ 1] = digits[Int(bytes[index] & 15)]
+        }
+    }
+
     /// Returns the place for the next bytes.
     @inlinable @inline(__always)
     mutating func take(_ length: Int) -> UnsafeMutablePointer<UInt8>? {

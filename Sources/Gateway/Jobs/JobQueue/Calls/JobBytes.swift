@@ -58,8 +58,9 @@ struct JobWriter {
     mutating func add(_ id: Job.ID) { withUnsafeBytes(of: id.bigEndian) { bytes += $0 } }
 
     mutating func add(_ text: String) {
+        var text: String = text
         add(text.utf8.count)
-        bytes += text.utf8
+        text.withUTF8 { bytes.append(contentsOf: $0) }
     }
 
     mutating func add(payload: [UInt8]) {
@@ -158,7 +159,8 @@ struct JobReader {
     }
 
     mutating func text(atMost limit: Int = 1_024) -> String {
-        String(validating: take(count(atMost: limit)), as: UTF8.self) ?? fail(with: "")
+        let bytes = take(count(atMost: limit)).assumingMemoryBound(to: UInt8.self)
+        return (try? String(copying: UTF8Span(validating: bytes.span))) ?? fail(with: "")
     }
 
     mutating func payload() -> [UInt8] { Array(take(count(atMost: JobContent.payloadLimit))) }

@@ -65,9 +65,7 @@ extension Job.ID {
 
     /// 32 hexadecimal digits.
     package var jobText: String {
-        var text: [UInt8] = []
-        withUnsafeBytes(of: bigEndian) { text.append(inHexadecimal: $0) }
-        return String(decoding: text, as: UTF8.self)
+        withUnsafeBytes(of: bigEndian) { String(inHexadecimal: $0) }
     }
 
     package init?(jobText text: some Collection<UInt8>) {
@@ -96,22 +94,44 @@ package struct LeaseToken: Hashable, Sendable {
 
     /// `ID.LEASE.MEMBER`; the member is in hexadecimal, so that no token needs quotes in a shell.
     package var text: String {
-        var text: [UInt8] = []
-        withUnsafeBytes(of: job.bigEndian) { text.append(inHexadecimal: $0) }
-        text += ".\(lease).".utf8
-        text.append(inHexadecimal: member.utf8)
-        return String(decoding: text, as: UTF8.self)
+        var name: String = member
+        return String(unsafeUninitializedCapacity: 34 + ShortText.digitLimit + 2 * name.utf8.count)
+        {
+            buffer in
+            var text = ShortText(buffer: buffer)
+            withUnsafeBytes(of: job.bigEndian) { text.put(inHexadecimal: $0) }
+            text.put(".")
+            text.put(digitsOf: UInt64(lease))
+            text.put(".")
+            name.withUTF8 { text.put(inHexadecimal: UnsafeRawBufferPointer($0)) }
+            return text.written.count
+        }
     }
 
     package init?(text: String) {
-        let parts = Array(text.utf8).split(separator: UInt8(ascii: "."), maxSplits: 2)
-        guard parts.count == 3, let job = Job.ID(jobText: parts[0]),
-            let lease = UInt32(String(decoding: parts[1], as: UTF8.self)),
-            case let digits = parts[2].compactMap(\.hexadecimalValue),
-            digits.count == parts[2].count, digits.count % 2 == 0, digits.count <= 1_024
+        var text: String = text
+        guard let token = text.withUTF8(Self.init(bytes:)) else { return nil }
+        self = token
+    }
+
+    private init?(bytes: UnsafeBufferPointer<UInt8>) {
+        let dot = UInt8(ascii: ".")
+        guard bytes.count > 33, bytes[32] == dot, let job = Job.ID(jobText: bytes[..<32]),
+            let end = bytes[33...].firstIndex(of: dot),
+            let lease = UInt32(
+                String(decoding: UnsafeBufferPointer(rebasing: bytes[33..<end]), as: UTF8.self)
+            ),
+            case let digits = bytes.count - end - 1, digits % 2 == 0, (2...1_024).contains(digits),
+            bytes[(end + 1)...].allSatisfy({ $0.hexadecimalValue != nil })
         else { return nil }
-        let name = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
-        self.init(job: job, lease: Int(lease), member: String(decoding: name, as: UTF8.self))
+        let member = String(unsafeUninitializedCapacity: digits / 2) { name in
+            for index in 0..<digits / 2 {
+                let (high, low) = (bytes[end + 1 + 2 * index], bytes[end + 2 + 2 * index])
+                name[index] = (high.hexadecimalValue ?? 0) << 4 | (low.hexadecimalValue ?? 0)
+            }
+            return digits / 2
+        }
+        self.init(job: job, lease: Int(lease), member: member)
     }
 }
 
