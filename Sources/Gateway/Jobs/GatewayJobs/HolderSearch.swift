@@ -44,7 +44,7 @@ struct HolderSearch: Sendable {
                 from: access.roster.localName,
                 silent: calls.silent
             )
-            let holders: [String] = members.servers(of: request.queue)
+            var holders: [String] { members.servers(of: request.queue) }
             guard !route.isEmpty || mayBeDone || members.mayGetHolder else { throw .noHolder }
             var refusal: Answer?
             for member in route where .now < end {

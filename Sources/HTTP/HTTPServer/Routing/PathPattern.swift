@@ -17,9 +17,9 @@ struct PathPattern: Equatable, Sendable {
     /// Parses `text`, which must begin with a slash.
     init(_ text: String) {
         precondition(text.utf8.first == UInt8(ascii: "/"), "\(text) is no path")
-        segments = Self.segments(of: text).map { segment in
+        segments = Self.parts(of: text).map(\.raw).map { segment in
             guard segment.first == "{", segment.last == "}" else {
-                return .literal(String(segment))
+                return .literal(segment)
             }
             let name = segment.dropFirst().dropLast()
             return name.hasSuffix("...")
@@ -37,19 +37,25 @@ struct PathPattern: Equatable, Sendable {
     /// A segment of a request's path.
     struct Part {
         /// The percent-encoded segment.
-        let raw: Substring
+        let raw: String
         /// The decoded segment; `nil` if it is malformed.
         let text: String?
     }
 
     /// Splits a path, which must begin with a slash.
     static func parts(of path: String) -> [Part] {
-        segments(of: path).map { Part(raw: $0, text: PercentDecoding.decode($0.utf8)) }
-    }
-
-    private static func segments(of path: String) -> [Substring] {
-        path.utf8.dropFirst().split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-            .map { Substring($0) }
+        var path: String = path
+        return path.withUTF8 { bytes in
+            bytes.dropFirst().split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+                .map {
+                    let raw = String(decoding: UnsafeBufferPointer(rebasing: $0), as: UTF8.self)
+                    let isPlain: Bool = !$0.contains(UInt8(ascii: "%"))
+                    return Part(
+                        raw: raw,
+                        text: isPlain ? raw : PercentDecoding.decode(raw[...].utf8)
+                    )
+                }
+        }
     }
 
     /// The decoded parameters; `nil` if the path does not match.

@@ -96,8 +96,8 @@ package final class AccessPolicy: Sendable {
     /// Answers the question of a browser whether a page may send a request; `nil` if it asks for
     /// something else, or must not know.
     func preflightAnswer(to head: RequestHeadInfo) -> Response? {
-        guard head.fields["Host"].map(isOurs) != false else { return nil }
-        return origins.preflightAnswer(to: head)
+        guard let answer = origins.preflightAnswer(to: head) else { return nil }
+        return head.fields["Host"].map(isOurs) == false ? nil : answer
     }
 
     func refusal(of head: RequestHeadInfo) -> Problem? {
@@ -204,11 +204,11 @@ package final class AccessPolicy: Sendable {
         to fields: HeaderFields,
         clientNames: [String] = []
     ) -> Problem? {
-        guard !permissions(of: fields, clientNames: clientNames).contains(permission) else {
-            return nil
-        }
-        return refusal(of: permission, toCertificate: clientNames)
-            ?? .notPermitted(permission, isTokenAtFault: allowed.contains(permission))
+        if let refusal = refusal(of: permission, whateverTheTokenOf: clientNames) { return refusal }
+        guard !tokens.isEmpty else { return nil }
+        let token: BearerToken? = tokens.shown(in: fields.values(of: "Authorization"))
+        return token?.permissions.contains(permission) == true
+            ? nil : .notPermitted(permission, isTokenAtFault: true)
     }
 
     func refusal(of permission: Permission, toQueueRequest request: Request) -> Problem? {
@@ -242,7 +242,8 @@ package final class AccessPolicy: Sendable {
     /// Whether the host is an IP address: dotted IPv4, or anything in brackets.
     private static func isAddress(_ host: String) -> Bool {
         if host.hasPrefix("["), host.hasSuffix("]") { return true }
-        return !host.contains(":") && SocketAddress(literal: host, port: 0) != nil
+        return !host.utf8.contains(UInt8(ascii: ":"))
+            && SocketAddress(literal: host, port: 0) != nil
     }
 
     /// Whether the page came from the host and port of this request (RFC 6454 §5).

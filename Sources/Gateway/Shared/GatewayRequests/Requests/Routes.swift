@@ -71,8 +71,12 @@ package struct Deadline: Sendable {
         self.response = response
     }
 
-    package init(_ time: Duration, or problem: Problem, cancelsWork: Bool = false) {
-        self.init(time, cancelsWork: cancelsWork) { problem.response }
+    package init(
+        _ time: Duration,
+        or problem: @autoclosure @escaping @Sendable () -> Problem,
+        cancelsWork: Bool = false
+    ) {
+        self.init(time, cancelsWork: cancelsWork) { problem().response }
     }
 
     /// How long the node's thread may take to answer.
