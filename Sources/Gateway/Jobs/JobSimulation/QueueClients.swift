@@ -128,13 +128,13 @@ struct QueueClients {
         working[index].isAsking = true
     }
 
-    /// Retries or discards a dead letter, or cancels a job without a good copy.
+    /// Retries or discards dead letters, or cancels a job without a good copy.
     private mutating func operate(on queue: String, in cluster: inout QueueCluster) {
         let node: QueueNode = cluster.nodes[
             cluster.serving[cluster.chance.index(below: cluster.serving.count)]
         ]
         let disk: MemoryTable = node.disk
-        let dead: Job.ID? = disk.deadLetters(in: queue, after: nil, limit: 1).first?.job.id
+        let dead: [Job.ID] = disk.deadLetters(in: queue, after: nil, limit: 4).flatMap(\.ids.ids)
         let damaged = disk.records(after: nil, limit: .max).first {
             $0.isDamaged && $0.job.queue == queue
         }
@@ -144,10 +144,10 @@ struct QueueClients {
             // A cancellation asks every member; this token reaches the one that has the job.
             let token = LeaseToken(job: id, lease: 0, member: node.name)
             ask(.acknowledge([token]), in: queue, for: .operate, in: &cluster)
-        } else if let id = dead {
+        } else if !dead.isEmpty {
             let isDiscarded = cluster.chance.index(below: 3) == 0
-            if isDiscarded { finished.insert(id) }
-            ask(.endDead([id], isDiscarded: isDiscarded), in: queue, for: .operate, in: &cluster)
+            if isDiscarded { finished.formUnion(dead) }
+            ask(.endDead(dead, isDiscarded: isDiscarded), in: queue, for: .operate, in: &cluster)
         }
     }
 
