@@ -11,6 +11,8 @@ import Synchronization
 final class HolderDirectory: Sendable {
     struct View: Sendable {
         var members = QueueMembers()
+        /// The members beside this node that hold queues.
+        var otherHolders: Int = 0
         /// The members that are away and may have jobs, and when this node has first seen that.
         var absentSince: [String: ContinuousClock.Instant] = [:]
         /// The members with a disk in any state, except those that have left without jobs.
@@ -52,10 +54,12 @@ final class HolderDirectory: Sendable {
         }
     }
 
-    /// The members beside this node that hold queues; 0 while the members are not known.
+    /// 0 while the members are not known.
     var otherHolders: Int {
-        let name = roster.localName
-        return view?.members.holding.count { $0 != name } ?? 0
+        let known: Int? = state.withLock {
+            $0.version == roster.version ? $0.view.otherHolders : nil
+        }
+        return known ?? view?.otherHolders ?? 0
     }
 
     private func next(of snapshot: MemberSnapshot, after former: State) -> State {
@@ -101,6 +105,7 @@ final class HolderDirectory: Sendable {
             }
         }
         state.view.members.update(members, at: .origin)
+        state.view.otherHolders = state.view.members.holding.count { $0 != roster.localName }
         return state
     }
 }

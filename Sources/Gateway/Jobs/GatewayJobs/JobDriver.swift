@@ -40,7 +40,9 @@ final class JobDriver: Sendable {
     private let tell: @Sendable (News) -> Void
     private let mailbox: Mutex<HolderMailbox>
     /// With the run that it belongs to; only the journal's thread takes this lock.
-    private let holder = Mutex<(run: UInt64, holder: Holder)?>(nil)
+    ///
+    /// There is at most one; an array lends it without a copy.
+    private let holder = Mutex<(run: UInt64, holder: [Holder])>((0, []))
     private let alarm = Alarm()
     private let watchdog = DiskWatchdog()
 
@@ -218,7 +220,7 @@ final class JobDriver: Sendable {
             step.rest = holder.nextDeadline.map { $0 - now }
             step.isIdle = rows.tally.isEmpty && holder.isIdle
         }
-        let others: Int = view.members.holding.count { $0 != access.roster.localName }
+        let others: Int = view.otherHolders
         if mailbox.withLock({ $0.health.mayLeaseEarly(otherHolders: others) }) {
             for output in step.outputs { output.leaser.map { resume($0, with: output) } }
             step.outputs.removeAll { $0.leaser != nil }
@@ -229,32 +231,30 @@ final class JobDriver: Sendable {
         return step
     }
 
-    private func withHolder<Answer>(
+    private func withHolder<Answer: Sendable>(
         _ earlier: HolderDirectory.View,
         _ rows: inout JobRows,
         at now: Instant,
         _ work: (inout Holder, inout JobRows) throws(JobRows.Failure) -> Answer
     ) throws(JobRows.Failure) -> Answer {
         let run = mailbox.withLock(\.run)
-        let former: Holder? = holder.withLock {
-            $0.take().flatMap { $0.run == run ? $0.holder : nil }
-        }
         var members = (directory.view ?? earlier).members.members
-        // Those that the roster has forgotten, or that have no disk any more.
-        for name in Set(rows.tally.primaries.keys).union(rows.tally.unsent.keys)
-        where members[name] == nil {
-            members[name] = QueueMember(.away, run: former?.members.members[name]?.run ?? 0)
-            members[name]?.isRetired = true
+        return try holder.withLock { slot throws(JobRows.Failure) in
+            if slot.run != run { slot = (run, []) }
+            // Those that the roster has forgotten, or that have no disk any more.
+            for name in [rows.tally.primaries.keys, rows.tally.unsent.keys].joined()
+            where members[name] == nil {
+                members[name] = QueueMember(.away, run: slot.holder.first?.run(of: name) ?? 0)
+                members[name]?.isRetired = true
+            }
+            if slot.holder.isEmpty {
+                let name: String = access.roster.localName
+                let exchange = JobExchange(name: name, run: run, members: members, at: now)
+                slot.holder = [Holder(exchange, limitBytes: store.limitBytes)]
+            }
+            slot.holder[0].setMembers(members, at: now)
+            return try work(&slot.holder[0], &rows)
         }
-        var present =
-            consume former
-            ?? Holder(
-                JobExchange(name: access.roster.localName, run: run, members: members, at: now),
-                limitBytes: store.limitBytes
-            )
-        defer { holder.withLock { [present] in $0 = (run, present) } }
-        present.setMembers(members, at: now)
-        return try work(&present, &rows)
     }
 
     private func read<Answer: Sendable>(

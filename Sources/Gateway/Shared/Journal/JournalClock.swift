@@ -43,6 +43,14 @@ struct JournalClock: Equatable, Sendable {
         wall = max(now.wall, time &+ wallOffset)
     }
 
+    /// Whether a second has passed since `saved`, or the time of day was set.
+    ///
+    /// Until then `saved` gives the same time at the next opening, or one that is up to a second
+    /// earlier if the machine is killed, and starts with its time of day set back.
+    func isFar(from saved: JournalClock) -> Bool {
+        time &- saved.time >= 1_000 || wall &- saved.wall >= 1_000 || wall < saved.wall
+    }
+
     /// Returns the time after this duration, at most a century from now.
     func after(_ duration: Duration) -> Int64 {
         let century: Int64 = 100 * 365 * 24 * 60 * 60

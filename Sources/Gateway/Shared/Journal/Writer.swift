@@ -131,6 +131,7 @@ final class Writer {
         }
         let isTrial: Bool = batch.isEmpty || trouble != nil || batch.contains(where: \.triesDisk)
         var next: JournalState = state
+        var saved: JournalClock = savedClock
         var hasWritten: Bool = false
         let completions = try file.transact(isWriting: isWriting) {
             connection throws(StorageFailure) in
@@ -151,10 +152,13 @@ final class Writer {
             }
             if isWriting {
                 try transaction.trimInbox()
+                let clock: JournalClock = transaction.state.clock
                 if isTrial || !transaction.state.hasOnlyAged(since: state) {
                     try transaction.state.save(connection, over: state.consumers)
-                } else if connection.totalChanges > changes {
+                    saved = clock
+                } else if connection.totalChanges > changes, clock.isFar(from: saved) {
                     try transaction.state.saveClock(connection)
+                    saved = clock
                 }
                 hasWritten = connection.totalChanges > changes
             }
@@ -162,7 +166,7 @@ final class Writer {
             return completions
         }
         state = next
-        if hasWritten { savedClock = state.clock }
+        savedClock = saved
         return (completions, hasWritten)
     }
 

@@ -66,7 +66,7 @@ package struct JobExchange: Sendable {
         changedAt = now
     }
 
-    package var members: QueueMembers { replica.members }
+    package var members: QueueMembers { _read { yield replica.members } }
     var name: String { replica.name }
     var hasSwept: Bool { sweep.isOver }
     /// What senders, workers and operators may do at this member.
@@ -74,7 +74,7 @@ package struct JobExchange: Sendable {
 
     /// An earlier run of this member with a higher number, as after the clock was set back.
     var higherRun: UInt64? {
-        members.newestRuns(of: [name])[name].flatMap {
+        members.newestRun(of: name).flatMap {
             $0 > replica.run && $0 < Self.runLimit - 1 ? $0 : nil
         }
     }
@@ -155,10 +155,15 @@ package struct JobExchange: Sendable {
         replica.returns.count(&table.tally, among: replica.members)
         inquiries.dropEnded(replica, at: now)
         let asked: Set<String> = exchange(&wanted, with: []).union(inquiries.awaited)
-        let all = asked.union(table.tally.unsent.keys).union(table.tally.primaries.keys)
-            .union(members.troubled).union(peers.lazy.filter { $1.call != nil }.map(\.key))
+        var all: [String] = Array(asked) + members.troubled
+        all += table.tally.unsent.keys
+        all += table.tally.primaries.keys
+        for (member, peer) in peers where peer.call != nil { all.append(member) }
+        all.sort()
         var calls: [(member: String, call: JobSyncCall)] = []
-        for member in all.sorted() where member != name && !members.isAway(member) {
+        for (index, member) in all.enumerated()
+        where (index == 0 || member != all[index - 1]) && member != name && !members.isAway(member)
+        {
             var peer = peers[member] ?? Peer(lastCall: now)
             defer { peers[member] = peer }
             let isAsked: Bool = asked.contains(member) && members.answers(member)

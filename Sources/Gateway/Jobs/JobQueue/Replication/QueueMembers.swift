@@ -150,6 +150,8 @@ package struct QueueMembers: Sendable {
         for (name, run) in runs where run > newestRuns[name] ?? 0 { newestRuns[name] = run }
     }
 
+    func newestRun(of name: String) -> UInt64? { newestRuns[name] }
+
     func newestRuns(of names: some Sequence<String>) -> [String: UInt64] {
         names.reduce(into: [:]) { $0[$1] = newestRuns[$1] }
     }

@@ -83,7 +83,7 @@ package struct Holder: Sendable {
         set { exchange.pageSize = newValue }
     }
 
-    package var members: QueueMembers { exchange.members }
+    package var members: QueueMembers { _read { yield exchange.members } }
     /// Whether no client waits.
     package var isIdle: Bool { workers.isEmpty && deferred.isEmpty }
     private var name: String { exchange.name }
@@ -93,6 +93,8 @@ package struct Holder: Sendable {
             \.self
         ).min()
     }
+
+    package func run(of member: String) -> UInt64? { members.members[member]?.run }
 
     package mutating func setMembers(_ members: [String: QueueMember], at now: Instant) {
         guard exchange.setMembers(members, at: now) else { return }

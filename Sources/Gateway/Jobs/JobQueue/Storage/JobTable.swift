@@ -29,7 +29,8 @@ package struct JobRecord: Equatable, Sendable {
         }
     }
 
-    package var job: Job
+    /// An array of one, so that the dozens of copies in a transaction share the job.
+    private var shared: [Job]
     package var copies: [Copy] = []
     /// Set in a *tombstone*: the job is done, or this member keeps it no more.
     ///
@@ -39,7 +40,12 @@ package struct JobRecord: Equatable, Sendable {
     /// Whether this member's content has failed its check, and must come from another replica.
     package var isDamaged: Bool = false
 
-    package init(_ job: Job) { self.job = job }
+    package init(_ job: Job) { shared = [job] }
+
+    package var job: Job {
+        _read { yield shared[0] }
+        _modify { yield &shared[0] }
+    }
 
     /// How long a tombstone outlasts the calls that may still be on their way.
     private static let memory: Duration = .seconds(60)
@@ -136,7 +142,7 @@ package protocol JobTable {
     associatedtype Failure: Error
 
     /// Counts every job; `save` and `removeTombstones` keep it true.
-    var tally: JobTally { get set }
+    @_borrowed var tally: JobTally { get set }
 
     /// The record of the first of these jobs, with as many of the others as share it.
     mutating func record(_ ids: JobSeries) throws(Failure) -> JobRecord?
@@ -164,7 +170,7 @@ package protocol JobTable {
     /// It may return fewer than there are. Repeated calls return each of them in the end.
     mutating func unsent(to member: String, limit: Int) throws(Failure) -> [JobRecord]
     /// No tombstone is to be removed earlier.
-    func nextRemoval() throws(Failure) -> Instant?
+    mutating func nextRemoval() throws(Failure) -> Instant?
 
     /// Gives jobs a record, and cuts them out of their former ones; a tombstone loses its contents.
     ///

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import DequeModule
+import Determinism
 import JobQueue
 
 /// What `JobRows` keeps between transactions; all of it follows from the tables.
@@ -14,6 +15,8 @@ struct JobMemory: Sendable {
     var unsent: [String: UnsentJobs] = [:]
     /// See `JobPayloads.lastNumber`.
     var lastPayload: Int64
+    /// No tombstone is to be looked at earlier; `nil` if the table must be asked.
+    var nextReview: Instant?
     /// The ids of one queue that have no row; the jobs of one request lie in one such gap.
     private var gap: Range<Job.ID> = 0..<0
     /// The latest rows, by their first and last ids; each is read six times within a moment.
@@ -65,6 +68,7 @@ struct JobMemory: Sendable {
         changes.append((former, next, false))
         if !isWritten || !unwritten.isEmpty { unwritten[row.ids.end] = isWritten ? nil : next }
         guard former !== next else { return }
+        if let review = next?.review, review < nextReview ?? review { nextReview = review }
         tally.replace(former?.entry, by: next?.entry)
         guard let next else { return forget(row) }
         list(next)
@@ -102,6 +106,7 @@ struct JobMemory: Sendable {
         }
         changes = []
         gap = 0..<0
+        nextReview = nil
         newer = [:]
         older = [:]
         latest = nil

@@ -26,9 +26,9 @@ package struct JobRows: JobTable {
     init(_ connection: Connection, memory: consuming JobMemory?) throws(StorageFailure) {
         self.connection = connection
         earlierChanges = connection.totalChanges
-        if let memory {
-            payloads = JobPayloads(connection, lastNumber: memory.lastPayload)
-            self.memory = memory
+        if let known = memory.take() {
+            payloads = JobPayloads(connection, lastNumber: known.lastPayload)
+            self.memory = known
             return
         }
         let last = try connection.row("SELECT ifnull(max(number), 0) FROM job_payload")
@@ -42,7 +42,7 @@ package struct JobRows: JobTable {
     }
 
     package var tally: JobTally {
-        get { memory.tally }
+        _read { yield memory.tally }
         _modify { yield &memory.tally }
     }
 
@@ -202,8 +202,12 @@ package struct JobRows: JobTable {
         return found.prefix(jobs: limit)
     }
 
-    package func nextRemoval() throws(Failure) -> Instant? {
-        try time("SELECT review FROM job WHERE review IS NOT NULL ORDER BY review LIMIT 1", [])
+    package mutating func nextRemoval() throws(Failure) -> Instant? {
+        if memory.nextReview == nil {
+            let sql: String = "SELECT review FROM job WHERE review NOT NULL ORDER BY review LIMIT 1"
+            memory.nextReview = try time(sql, []) ?? .distantFuture
+        }
+        return memory.nextReview == .distantFuture ? nil : memory.nextReview
     }
 
     // MARK: Writing
@@ -307,6 +311,8 @@ package struct JobRows: JobTable {
     }
 
     package mutating func removeTombstones(by now: Instant, limit: Int) throws(Failure) {
+        guard memory.nextReview ?? now <= now || tally.keys > keyLimit else { return }
+        memory.nextReview = nil
         for row in try rows("WHERE review <= ? ORDER BY review", [.instant(now)], jobs: limit) {
             if row.record.removal ?? now > now { try postpone(row) } else { try delete(row) }
         }

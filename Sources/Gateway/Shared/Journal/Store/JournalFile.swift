@@ -11,6 +11,7 @@ struct JournalFile: ~Copyable {
 
     /// The path of the database; the write-ahead log and its index lie beside it.
     let path: String
+    private let pathsWithLog: [String]
     private(set) var connection: Connection
     private var owedStart: JournalStart?
     private let lock: DirectoryLock
@@ -26,6 +27,7 @@ struct JournalFile: ~Copyable {
         connection = try Self.connection(to: path, limits)
         self.limits = limits
         self.path = path
+        pathsWithLog = [path, path + "-wal"]
         self.lock = lock
     }
 
@@ -277,7 +279,7 @@ struct JournalFile: ~Copyable {
     }
 
     /// The files that lie at the paths of the database and its log now.
-    var place: FilePlace { FilePlace(paths: [path, path + "-wal"]) }
+    var place: FilePlace { FilePlace(paths: pathsWithLog) }
 }
 
 /// Which files lie at some paths.

@@ -11,7 +11,7 @@ import Synchronization
 final class Connection {
     /// `nil` after `close`.
     private var handle: OpaquePointer?
-    private var statements: [String: OpaquePointer] = [:]
+    private var statements: [StatementText: OpaquePointer] = [:]
     private var interruption: Interruption?
 
     /// Opens the database, which must exist.
@@ -202,7 +202,7 @@ final class Connection {
     // MARK: Statements
 
     private func prepared(_ sql: String) throws(StorageFailure) -> OpaquePointer {
-        if let statement = statements[sql] { return statement }
+        if let statement = statements[StatementText(sql: sql)] { return statement }
         guard handle != nil else { throw StorageFailure(code: SQLITE_MISUSE, words: "closed") }
         var statement: OpaquePointer?
         let flags = UInt32(SQLITE_PREPARE_PERSISTENT)
@@ -210,7 +210,7 @@ final class Connection {
         guard let statement else {
             throw StorageFailure(code: SQLITE_MISUSE, words: "no statement: \(sql)")
         }
-        statements[sql] = statement
+        statements[StatementText(sql: sql)] = statement
         return statement
     }
 
@@ -342,4 +342,11 @@ enum StoredValue: Equatable {
     static func count(_ number: Int) -> StoredValue { .integer(Int64(number)) }
     static func name(_ name: String) -> StoredValue { .bytes(Array(name.utf8)) }
     static func name(_ name: String?) -> StoredValue { name.map { .name($0) } ?? .null }
+}
+
+/// Hashed by its length, since hashing all of it takes as long as a short query.
+private struct StatementText: Hashable {
+    let sql: String
+
+    func hash(into hasher: inout Hasher) { hasher.combine(sql.utf8.count) }
 }
