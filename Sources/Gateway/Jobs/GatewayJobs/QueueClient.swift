@@ -34,7 +34,7 @@ package final class QueueClient: Sendable {
         )
         adder = JobAdder(search)
         changer = LeaseChanger(search)
-        workers = WorkerLines(JobSource(search, changer))
+        workers = WorkerLines(LeaseSource(search, changer))
     }
 
     var access: NodeAccess { search.access }

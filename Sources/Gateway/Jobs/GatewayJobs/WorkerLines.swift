@@ -22,12 +22,12 @@ final class WorkerLines: Sendable {
         var areWaitsEnded: Bool = false
     }
 
-    private let source: JobSource
+    private let source: LeaseSource
     private let state = Mutex(State())
     private let lastNumber = Atomic<PollLine.Number>(0)
     private let alarm = Alarm()
 
-    init(_ source: JobSource) { self.source = source }
+    init(_ source: LeaseSource) { self.source = source }
 
     /// Returns no jobs after the wait, and at once if the task is cancelled.
     func lease(_ wanted: JobDemand, from queue: String) async throws(Problem) -> Jobs {

@@ -7,7 +7,7 @@ import Memberlist
 import Reactor
 
 /// Leases jobs for a line of workers, at whichever member serves their queue.
-struct JobSource: Sendable {
+struct LeaseSource: Sendable {
     typealias Jobs = [JobRequests.Leased]
 
     /// The longest wait of one call.
