@@ -243,8 +243,13 @@ import Testing
         func change(to text: String, status: Int, isReported: Bool) throws {
             try text.write(toFile: users.path, atomically: false, encoding: .utf8)
             try eventually("the file \"\(text)\" to count") {
-                try visit("GET /", Self.login).status == status
-                    && node.ask("GET /status").body.contains("reload-failed") == isReported
+                do {
+                    return try visit("GET /", Self.login).status == status
+                        && node.ask("GET /status").body.contains("reload-failed") == isReported
+                } catch is TestConnection.EndOfStream where text.isEmpty {
+                    // The removal of a user also ends the request that is under way.
+                    return false
+                }
             }
         }
         #expect(try visit("GET /", Self.login).status == 200)
