@@ -6765,7 +6765,7 @@ components:
         workers:
           type: integer
           minimum: 0
-          description: Those that wait, have a lease, or had one in the last 5 s.
+          description: Those that wait or have a lease, or did so in the last seconds.
         holders:
           type: array
           items: { type: string }
