@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Counts the instructions that three nodes together take to add, lease and acknowledge a job.
 
-Clients ask each node in turn. Work by the clock is in the count, so the nodes gossip and probe
-seldom.
+Clients ask each node in turn. The nodes' clocks run a hundred times slower, so that callgrind and
+a busy machine cause no timeout, and work by the clock hardly counts.
 """
 
 import contextlib
+import functools
 import http.client
 import json
 import tempfile
@@ -16,6 +17,10 @@ from typing import Any
 from counting import counted, free_ports, quietly, running, stripped, total, wait_until
 
 NODES: int = 3
+FAKETIME: str = "/usr/$LIB/faketime/libfaketimeMT.so.1"
+SLOW_CLOCK: list[str] = ["env", f"LD_PRELOAD={FAKETIME}", "FAKETIME=+0 x0.01"]
+# What it takes to slow the clock is not counted.
+WITHOUT_CLOCK: list[str] = ["--toggle-collect=clock_gettime", "--collect-atstart=yes"]
 
 
 @dataclass(frozen=True)
@@ -30,8 +35,8 @@ class Load:
 
 
 LOADS: dict[str, Load] = {
-    "batches": Load("a job in batches", rounds=12, size=1000),
-    "keys": Load("the same with idempotency keys", rounds=12, size=1000, has_keys=True),
+    "batches": Load("a job in batches", rounds=6, size=1000),
+    "keys": Load("the same with idempotency keys", rounds=6, size=1000, has_keys=True),
     "crowd": Load("one job a request, 63 clients", rounds=9, clients=63),
     "alone": Load("one job a request, alone", rounds=90),
 }
@@ -57,10 +62,10 @@ class Client:
         return body
 
 
-def holders_known(port: int) -> int:
+def knows_holders(number: int, port: int) -> bool:
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=120)) as link:
         link.request("GET", "/members")
-        return link.getresponse().read().count(b'"pingd.jobs":"h')
+        return link.getresponse().read().count(b'"pingd.jobs":"h') == number
 
 
 def work(load: Load, ports: list[int], number: int) -> None:
@@ -93,11 +98,11 @@ def count(load: Load, program: str) -> int:
         for node in range(NODES):
             command = [pingd, "--name", f"node{node}", "--data-dir", f"{folder}/disk{node}"]
             command += ["--bind", f"127.0.0.1:{gossip[node]}", "--http", f"127.0.0.1:{ports[node]}"]
-            command += ["--probe-interval", "1m", "--probe-timeout", "30s"]
             command += [f"--join=127.0.0.1:{port}" for port in gossip[:node]]
-            command = counted(command, folder / f"count{node}")
+            command = SLOW_CLOCK + counted(WITHOUT_CLOCK + command, folder / f"count{node}")
             pids.append(str(programs.enter_context(running(command, folder / f"log{node}")).pid))
-        wait_until(lambda: all(holders_known(port) == NODES for port in ports), "no holders")
+            wait_until(functools.partial(knows_holders, node + 1, ports[node]), "a node is missing")
+        wait_until(lambda: all(knows_holders(NODES, port) for port in ports), "no holders")
         for number in range(NODES):
             work(load, ports, number)
         quietly("callgrind_control", "--instr=on", *pids)
