@@ -49,7 +49,7 @@ extension Duration {
     package var nanoseconds: Int64 {
         let high = Int64(attoseconds >> 64)
         let low = UInt64(truncatingIfNeeded: attoseconds)
-        // Up to two hours, this needs no division: 10⁹ is 2⁹ times an odd number.
+        // Up to two hours, a division of 64 bits suffices: 10⁹ is 2⁹ times an odd number.
         if (0..<512).contains(high) {
             return Int64(UInt64(truncatingIfNeeded: attoseconds >> 9) / 1_953_125)
         }

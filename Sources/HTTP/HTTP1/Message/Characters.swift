@@ -189,7 +189,7 @@ extension Span<UInt8> {
         }
     }
 
-    /// The index of the first colon of a line; its end if there is none.
+    /// The index of the first colon of a line; the end of a line without a colon.
     @inline(__always)
     func colon(in line: Range<Int>) -> Int {
         first(ASCII.colon, from: line.lowerBound, to: line.upperBound)

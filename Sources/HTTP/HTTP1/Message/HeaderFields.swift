@@ -125,7 +125,7 @@ extension HeaderFields {
         return kept
     }
 
-    /// Removes the fields that have one of the roles, and copies nothing if there are none.
+    /// Removes the fields that have one of the roles; without such a field, nothing is copied.
     package mutating func drop(_ unwanted: FieldRoles) {
         if roles.meets(unwanted) { edit(bytes: 0, fields: 0) { $0.removeEntries(with: unwanted) } }
     }
@@ -140,7 +140,7 @@ extension HeaderFields {
         return text.withUTF8 { store($0) }
     }
 
-    /// Removes the entries that meet the condition, and copies nothing if there are none.
+    /// Removes the entries that meet the condition; without such an entry, nothing is copied.
     mutating func removeEntries(where isUnwanted: (Self, Entry) -> Bool) {
         guard entries.contains(where: { isUnwanted(self, $0) }) else { return }
         replaceEntries(with: entries.filter { !isUnwanted(self, $0) })

@@ -62,7 +62,7 @@ package struct JobSyncReply: Equatable, Sendable {
     /// What the callee says about the next jobs of the call, wherever their entries end.
     package enum Answer: Equatable, Sendable {
         case stored(Int)
-        /// The callee must keep so many jobs, and needs their payloads.
+        /// This number of jobs is missing at the callee, which needs their payloads.
         case lacking(Int)
         /// The callee has this value, which supersedes the entry's.
         case newer(Job)

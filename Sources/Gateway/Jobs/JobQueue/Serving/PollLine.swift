@@ -10,8 +10,8 @@ package import Determinism
 /// whose time is over, or that has none, shares a *last* call that does not wait. For example, if
 /// 5,000 polls of 20 s end one after the other, the holder gets 20 calls a second instead of 250.
 ///
-/// A call is cancelled only when nobody is left for it, because jobs may be on their way in its
-/// reply. Those that find their poll gone are given back.
+/// A call is cancelled only when all its polls have gone, because jobs may be on their way in its
+/// reply. Jobs that find their poll gone are given back.
 package struct PollLine: Sendable {
     package typealias Number = UInt64
 
@@ -111,7 +111,7 @@ package struct PollLine: Sendable {
 
     // MARK: Calls
 
-    /// Begins a call if none is open, and cancels one that waits for nobody.
+    /// Begins a call if none is open, and cancels a call whose polls have all gone.
     private mutating func proceed(_ kind: Kind, at now: Instant) -> [Action] {
         if let call = self[kind].call {
             guard !call.isCancelled, now < call.end, !self[kind].isCallWanted else { return [] }
@@ -161,7 +161,7 @@ package struct PollLine: Sendable {
         self[kind].head = 0
     }
 
-    /// Takes the jobs that a call has brought; none if the holder has said that there are none.
+    /// Takes the jobs that a call has brought; an empty list is the holder's "no jobs".
     package mutating func receive(_ jobs: [JobRequests.Leased], _ kind: Kind, at now: Instant)
         -> [Action]
     {

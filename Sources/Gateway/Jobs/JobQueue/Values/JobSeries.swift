@@ -33,7 +33,7 @@ package struct JobSeries: Hashable, Sendable {
         id >= start && id <= end && id.isOfSameQueue(as: start)
     }
 
-    /// The offset of the first job above `id`; `count` if there is none.
+    /// The offset of the first job above `id`; `count` if `id` is the last one or above it.
     package func offset(above id: Job.ID) -> Int {
         id < start ? 0 : id >= end ? count : Int((id - start) >> 24) + 1
     }
@@ -93,7 +93,7 @@ extension JobRecord {
 
     package func prefix(_ count: Int) -> JobRecord { part(0..<min(count, job.count)) }
 
-    /// The jobs from an offset on; `nil` if there are none.
+    /// The jobs from an offset on; `nil` if the offset is behind the last job.
     package func suffix(from offset: Int) -> JobRecord? {
         offset < job.count ? part(offset..<job.count) : nil
     }

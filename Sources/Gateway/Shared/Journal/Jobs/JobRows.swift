@@ -361,7 +361,7 @@ package struct JobRows: JobTable {
         .first.map(Instant.init)
     }
 
-    /// Reads rows until they have so many `jobs`.
+    /// Reads rows until the sum of their jobs reaches `jobs`.
     private func values<Value>(
         _ sql: String,
         _ parameters: [StoredValue],
