@@ -70,6 +70,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             "TLS",
             "Counting",
             "Determinism",
+            "TextForms",
             logging
         ),
         module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism", "TextForms", deque),

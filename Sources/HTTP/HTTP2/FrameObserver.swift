@@ -25,7 +25,7 @@ final class FrameObserver {
     private let spares: SpareContent
     private var now: Instant = .origin
     /// The header block that is arriving; a connection has one at a time.
-    private var block: FieldBlock
+    private var block: HeadBuilder
     private var blockStream: StreamID = 0
     private var work: Int = 0
     private var priorityFrames: Int = 0
@@ -44,7 +44,7 @@ final class FrameObserver {
 
     init(limits: HTTPLimits, spares: SpareContent) {
         self.spares = spares
-        block = FieldBlock(within: HeadLimits(limits))
+        block = HeadBuilder(within: HeadLimits(limits))
     }
 
     func beginReading(at now: Instant) {
@@ -153,9 +153,9 @@ final class FrameObserver {
         block.reset()
     }
 
-    private func add(_ name: FieldBlock.Bytes, _ value: FieldBlock.Bytes) -> Int32 {
+    private func add(_ name: Pairs.Bytes, _ value: Pairs.Bytes) -> Int32 {
         work += name.count + value.count
-        guard block.add(name, value) else {
+        guard block.add(name.span, value.span) else {
             dropBlock()
             return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE.rawValue
         }
@@ -198,7 +198,7 @@ final class FrameObserver {
         }
         takeTurns(id, in: session)
         if frame.has(NGHTTP2_FLAG_PRIORITY) { ignoreDependencies(of: id, in: session) }
-        do throws(FieldBlock.Failure) {
+        do throws(HeadBuilder.Failure) {
             let head: RequestHead = try block.head(hasBody: hasBody)
             listener?.receive(head, hasBody: hasBody, on: id)
         } catch {

@@ -35,7 +35,7 @@ package final class HTTP2Connection {
         guard nghttp2_option_new(&options) == 0 else { return nil }
         defer { nghttp2_option_del(options) }
         nghttp2_option_set_no_auto_window_update(options, 1)
-        // As in HTTP/1.1, where `FieldBlock`'s parser drops such spaces.
+        // As in HTTP/1.1, whose checks drop such spaces.
         nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(options, 1)
         // An application may set as many cookies as a visitor may send.
         nghttp2_option_set_max_send_header_block_length(options, 256 << 10)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTP1
+import TextForms
 
 /// The content of one response that waits for its stream's window, and how it ends.
 struct OutgoingContent {

@@ -6,17 +6,16 @@ import TextForms
 
 /// Lists fields as libnghttp2 takes them, which copies their bytes, and puts names in lower case.
 struct Pairs {
+    typealias Bytes = UnsafeBufferPointer<UInt8>
     typealias Submit = (UnsafeBufferPointer<nghttp2_nv>) -> Int32
 
     private let room: UnsafeMutableBufferPointer<nghttp2_nv>
     private var count: Int = 0
 
     static func of(_ trailers: HeaderFields, _ submit: Submit) {
-        trailers.withFields { fields in
-            make(fields.count) { pairs in
-                for field in fields { pairs.add(field.name, field.value) }
-                pairs.submit(submit)
-            }
+        make(trailers.count) { pairs in
+            trailers.forEachFieldOfHTTP2 { pairs.add($0, $1) }
+            withExtendedLifetime(trailers) { pairs.submit(submit) }
         }
     }
 
@@ -35,20 +34,18 @@ struct Pairs {
                 room in
                 var digits = ShortText(buffer: room)
                 digits.put(digitsOf: UInt64(response.status.code))
-                let status: HeaderFields.Bytes = digits.written
+                let status: Bytes = digits.written
                 if let length, response.status.allowsContent {
                     digits.put(digitsOf: UInt64(clamping: length))
                 }
-                let length = HeaderFields.Bytes(rebasing: digits.written[status.count...])
-                response.withFields { fields in
-                    make(fields.count + 3) { pairs in
-                        pairs.add(":status", status)
-                        for field in fields { pairs.add(field.name, field.value) }
-                        // Each ID would push fields that recur out of HPACK's table.
-                        if !id.isEmpty { pairs.add("x-request-id", id, NGHTTP2_NV_FLAG_NO_INDEX) }
-                        if !length.isEmpty { pairs.add("content-length", length) }
-                        pairs.submit(submit)
-                    }
+                let length = Bytes(rebasing: digits.written[status.count...])
+                make(response.head.fields.count + 4) { pairs in
+                    pairs.add(":status", status)
+                    response.forEachFieldOfHTTP2 { pairs.add($0, $1) }
+                    // Each ID would push fields that recur out of HPACK's table.
+                    if !id.isEmpty { pairs.add("x-request-id", id, NGHTTP2_NV_FLAG_NO_INDEX) }
+                    if !length.isEmpty { pairs.add("content-length", length) }
+                    withExtendedLifetime(response) { pairs.submit(submit) }
                 }
             }
         }
@@ -61,21 +58,26 @@ struct Pairs {
         }
     }
 
-    private static func bytes(_ text: StaticString) -> HeaderFields.Bytes {
-        HeaderFields.Bytes(start: text.utf8Start, count: text.utf8CodeUnitCount)
+    private static func bytes(_ text: StaticString) -> Bytes {
+        Bytes(start: text.utf8Start, count: text.utf8CodeUnitCount)
+    }
+
+    /// The bytes must stay where they are until `submit`.
+    private mutating func add(_ name: borrowing Span<UInt8>, _ value: borrowing Span<UInt8>) {
+        name.withUnsafeBufferPointer { name in value.withUnsafeBufferPointer { add(name, $0) } }
     }
 
     private mutating func add(
         _ name: StaticString,
-        _ value: HeaderFields.Bytes,
+        _ value: Bytes,
         _ flag: nghttp2_nv_flag = NGHTTP2_NV_FLAG_NONE
     ) {
         add(Self.bytes(name), value, flag)
     }
 
     private mutating func add(
-        _ name: HeaderFields.Bytes,
-        _ value: HeaderFields.Bytes,
+        _ name: Bytes,
+        _ value: Bytes,
         _ flag: nghttp2_nv_flag = NGHTTP2_NV_FLAG_NONE
     ) {
         precondition(count < room.count, "more fields than were counted")

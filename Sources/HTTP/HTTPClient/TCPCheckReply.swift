@@ -2,6 +2,7 @@
 
 import HTTP1
 import Reactor
+import TextForms
 
 /// Reads what a server of any protocol answers to `UpstreamClient.tcpCheck`.
 struct TCPCheckReply {

@@ -269,16 +269,21 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     }
 
     private func flush() {
-        let sent: Int = machine.write(atMost: Self.bytesPerTurn, at: now) {
-            switch try? tls?.write($0, $1) ?? socket.write($0, $1) {
-            case .bytes(let count): count
-            case .wouldBlock: 0
-            case nil: nil
-            }
+        let sent: Int = machine.write(atMost: Self.bytesPerTurn, at: now) { first, second in
+            first.withUnsafeBytes { first in second.withUnsafeBytes { write(first, $0) } }
         }
         guard sent > 0 else { return }
         current.untaken -= sent
         listenerWithNews()?.upstreamTook(sent)
+    }
+
+    /// Returns how many bytes the socket has taken; `nil` if it is broken.
+    private func write(_ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer) -> Int? {
+        switch try? tls?.write(first, second) ?? socket.write(first, second) {
+        case .bytes(let count): count
+        case .wouldBlock: 0
+        case nil: nil
+        }
     }
 
     // MARK: The turn

@@ -4,6 +4,7 @@ import Determinism
 import Reactor
 import TestSupport
 import Testing
+import TextForms
 
 @testable import Gateway
 @testable import GatewayCluster
@@ -105,9 +106,7 @@ import Testing
         for value in [[0x4D, 0xFC], Array("b\u{600}".utf8), Array("e\u{301}".utf8)] as [[UInt8]] {
             var fields = HeaderFields()
             let said = Array("a=".utf8) + value + Array("; Domain=example.com".utf8)
-            Array("Set-Cookie".utf8).withUnsafeBufferPointer { name in
-                said.withUnsafeBufferPointer { fields.append(nameBytes: name, valueBytes: $0) }
-            }
+            "Set-Cookie".withBytes { fields.append(name: $0, value: said.span) }
             Self.address.translate(&fields, of: "/")
             let heard = Array("a=".utf8) + value + Array("; Path=/proxy/n%201/".utf8)
             #expect(fields.range(of: .setCookie).map { Array(fields.storage[$0]) } == heard)
@@ -142,7 +141,7 @@ import Testing
             .joined(separator: "\r\n")
         let now = MonotonicClock.now
         var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: now)
-        let effect = Array(text.utf8).withUnsafeBytes { connection.receive($0, at: now) }
+        let effect = text.withBytes { connection.receive($0, at: now) }
         guard case .answer(let head, _) = effect else { throw TestFailure("\(effect)") }
         let address = try #require(SocketAddress(literal: client, port: 1))
         let request = Request(

@@ -10,6 +10,7 @@ import Reactor
 import Synchronization
 import TestSupport
 import Testing
+import TextForms
 import Wire
 
 @testable import GatewayTraffic
@@ -46,7 +47,7 @@ import Wire
         let text: String = (["GET /proxy/n/ HTTP/1.1", "Host: a"] + lines + ["", ""])
             .joined(separator: "\r\n")
         var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
-        let effect = Array(text.utf8).withUnsafeBytes { connection.receive($0, at: .origin) }
+        let effect = text.withBytes { connection.receive($0, at: .origin) }
         guard case .answer(let head, _) = effect else { throw TestFailure("\(effect)") }
         let address = try #require(SocketAddress(literal: client, port: 1))
         return Request(RoutedRequest(head, router: Router()), body: [], id: "1", from: address)

@@ -4,12 +4,13 @@ import Determinism
 import HTTP1
 import TestSupport
 import Testing
+import TextForms
 
 /// The bytes of responses.
 @Suite(.scoped) struct AnswerTests {
     private func output(_ request: String, _ answer: ServerResponse) -> String {
         var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
-        _ = Array(request.utf8).withUnsafeBytes { connection.receive($0, at: .origin) }
+        _ = request.withBytes { connection.receive($0, at: .origin) }
         _ = connection.respond(answer, at: .origin)
         return String(decoding: connection.unsent, as: UTF8.self)
     }
@@ -37,7 +38,7 @@ import Testing
         func output(_ request: String, idle: Duration) -> String {
             limits.idle = idle
             var connection = ServerConnection(limits: SharedLimits(limits), at: .origin)
-            _ = Array(request.utf8).withUnsafeBytes { connection.receive($0, at: .origin) }
+            _ = request.withBytes { connection.receive($0, at: .origin) }
             _ = connection.respond(ServerResponse(.ok, date: Conversation.date), at: .origin)
             return String(decoding: connection.unsent, as: UTF8.self)
         }
@@ -104,7 +105,7 @@ import Testing
     @Test func `a refusal before the body is answered at once and the body dropped`() {
         var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
         func feed(_ text: String) -> ServerEffect {
-            Array(text.utf8).withUnsafeBytes { connection.receive($0, at: .origin) }
+            text.withBytes { connection.receive($0, at: .origin) }
         }
         guard case .decide = feed("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhe")
         else {
@@ -124,10 +125,10 @@ import Testing
     @Test func `a body that is dropped may be broken, and is then the last`() {
         var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
         let head = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
-        _ = Array(head.utf8).withUnsafeBytes { connection.receive($0, at: .origin) }
+        _ = head.withBytes { connection.receive($0, at: .origin) }
         _ = connection.respond(ServerResponse(.unauthorized, date: Conversation.date), at: .origin)
         let broken = Array(("zz\r\n" + get).utf8)
-        #expect(broken.withUnsafeBytes { connection.receive($0, at: .origin) } == .wait)
+        #expect(connection.receive(broken.span, at: .origin) == .wait)
         _ = connection.sent(connection.unsentCount, at: .origin)
         #expect(connection.demand.ending == .sending)
     }

@@ -27,15 +27,14 @@ struct Conversation: ~Copyable {
     mutating func receive(_ text: String) { receive(Array(text.utf8)) }
 
     mutating func receive(_ bytes: some Collection<UInt8>) {
-        let effect = Array(bytes).withUnsafeBytes { connection.receive($0, at: now) }
+        let bytes = Array(bytes)
+        let effect = connection.receive(bytes.span, at: now)
         drive(effect)
     }
 
     /// Receives bytes that begin with a known head.
     mutating func receive(_ bytes: [UInt8], beginningWith head: RequestHead) {
-        let effect = bytes.withUnsafeBytes {
-            connection.receive($0, beginningWith: head, lending: &buffers, at: now)
-        }
+        let effect = connection.receive(bytes.span, beginningWith: head, lending: &buffers, at: now)
         drive(effect)
     }
 

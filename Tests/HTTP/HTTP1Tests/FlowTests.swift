@@ -4,6 +4,7 @@ import Determinism
 import HTTPVectors
 import TestSupport
 import Testing
+import TextForms
 
 @testable import HTTP1
 
@@ -83,7 +84,7 @@ import Testing
         limits.readAheadBytes = 100
         var connection = ServerConnection(limits: SharedLimits(limits), at: .origin)
         func feed() -> ServerEffect {
-            Array(request.utf8).withUnsafeBytes { connection.receive($0, at: .origin) }
+            request.withBytes { connection.receive($0, at: .origin) }
         }
         guard case .answer = feed() else {
             Issue.record("no request")
@@ -108,7 +109,7 @@ import Testing
     @Test func `a peer that ended while its answer was made gets it and what it pipelined`() {
         var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
         let bytes = Array((request + request).utf8)
-        guard case .answer = bytes.withUnsafeBytes({ connection.receive($0, at: .origin) }),
+        guard case .answer = connection.receive(bytes.span, at: .origin),
             case .wait = connection.receiveEnd(at: .origin)
         else {
             Issue.record("no request")
@@ -169,7 +170,7 @@ import Testing
         var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
         for _ in 0..<3 {
             connection.borrow(from: &buffers)
-            _ = Array(request.utf8).withUnsafeBytes { connection.receive($0, at: .origin) }
+            _ = request.withBytes { connection.receive($0, at: .origin) }
             _ = connection.respond(ServerResponse(.ok, date: Conversation.date), at: .origin)
             #expect(connection.unsentCount > 0)
             connection.returnBuffers(to: &buffers)

@@ -16,7 +16,7 @@ import Testing
     }
 
     private func begins(_ head: RequestHead, _ bytes: [UInt8]) -> Bool {
-        bytes.withUnsafeBytes { head.begins($0) }
+        head.begins(bytes.span)
     }
 
     @Test(arguments: Vector.all)
@@ -74,7 +74,8 @@ import Testing
     @Test func `large bodies of pipelined requests go out in order`() {
         let get = Array("GET / HTTP/1.1\r\nHost: a\r\n\r\n".utf8)
         var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
-        var effect = (get + get + get).withUnsafeBytes { connection.receive($0, at: .origin) }
+        let three = get + get + get
+        var effect = connection.receive(three.span, at: .origin)
         for (letter, size) in [("a", 10_000), ("b", 3), ("c", 20_000)] {
             guard case .answer = effect else {
                 Issue.record("a request is missing")
@@ -112,7 +113,7 @@ import Testing
             func output(_ prepared: PreparedResponse?) -> [UInt8] {
                 var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
                 let get = Array((start + "Host: a\r\n\r\n").utf8)
-                _ = get.withUnsafeBytes { connection.receive($0, at: .origin) }
+                _ = connection.receive(get.span, at: .origin)
                 let (id, date) = ("i", Conversation.date)
                 if let prepared {
                     _ = connection.respond(prepared, requestID: id, date: date, at: .origin)

@@ -3,6 +3,7 @@
 import Determinism
 import TestSupport
 import Testing
+import TextForms
 
 @testable import HTTP1
 
@@ -25,7 +26,7 @@ import Testing
 
         @discardableResult
         mutating func receive(_ text: String) -> ServerEffect {
-            Array(text.utf8).withUnsafeBytes { connection.receive($0, at: now) }
+            text.withBytes { connection.receive($0, at: now) }
         }
 
         mutating func want(_ bytes: Int) { connection.want(bytes, at: now) }
@@ -114,7 +115,7 @@ import Testing
 
         var whole = ServerConnection(limits: SharedLimits(limits), at: .origin)
         let request = Array(Self.sized(11).utf8)
-        guard case .decide = request.withUnsafeBytes({ whole.receive($0, at: .origin) }) else {
+        guard case .decide = whole.receive(request.span, at: .origin) else {
             Issue.record("no decision is asked for")
             return
         }

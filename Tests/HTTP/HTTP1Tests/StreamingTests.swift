@@ -3,6 +3,7 @@
 import Determinism
 import TestSupport
 import Testing
+import TextForms
 
 @testable import HTTP1
 
@@ -30,7 +31,7 @@ import Testing
 
         @discardableResult
         mutating func receive(_ text: String) -> ServerEffect {
-            Array(text.utf8).withUnsafeBytes { connection.receive($0, at: now) }
+            text.withBytes { connection.receive($0, at: now) }
         }
 
         mutating func send(_ text: String) { connection.send(Array(text.utf8)[...], at: now) }

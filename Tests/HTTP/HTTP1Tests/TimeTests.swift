@@ -3,6 +3,7 @@
 import Determinism
 import TestSupport
 import Testing
+import TextForms
 
 @testable import HTTP1
 
@@ -97,7 +98,7 @@ import Testing
 
     @Test func `there is no deadline while an answer is being made`() {
         var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
-        let effect = Array(head.utf8).withUnsafeBytes { connection.receive($0, at: .origin) }
+        let effect = head.withBytes { connection.receive($0, at: .origin) }
         guard case .answer = effect else {
             Issue.record("no request: \(effect)")
             return
@@ -126,7 +127,7 @@ import Testing
     @Test func `a response must follow the end of its peer soon`() {
         var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
         let bytes = Array("GET / HTTP/1.1\r\nHost: a\r\n\r\n".utf8)
-        guard case .answer = bytes.withUnsafeBytes({ connection.receive($0, at: .origin) }) else {
+        guard case .answer = connection.receive(bytes.span, at: .origin) else {
             Issue.record("no request")
             return
         }

@@ -3,6 +3,7 @@
 import Determinism
 import TestSupport
 import Testing
+import TextForms
 
 @testable import HTTP1
 
@@ -28,7 +29,7 @@ import Testing
         }
 
         mutating func receive(_ text: String) {
-            _ = Array(text.utf8).withUnsafeBytes { connection.receive($0, at: now) }
+            _ = text.withBytes { connection.receive($0, at: now) }
         }
 
         mutating func next() -> BodyPiece? { connection.nextPiece(at: now) }

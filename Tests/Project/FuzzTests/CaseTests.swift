@@ -24,7 +24,7 @@ import Testing
         Target(name: "chunked", check: ChunkedProperties.check),
         Target(name: "target", check: TargetProperties.check),
         Target(name: "proxy-header", check: ProxyHeaderProperties.check),
-        Target(name: "block", check: FieldBlockProperties.check),
+        Target(name: "block", check: HeadBuilderProperties.check),
         Target(name: "sqs", check: SQSProperties.check),
         Target(name: "json", check: JSONProperties.check),
         Target(name: "lines", check: JSONLinesProperties.check),

@@ -62,7 +62,7 @@ struct HTTPDriver: ~Copyable {
         for piece in pieces {
             try driver.makeRoom()
             driver.connection.borrow(from: &driver.buffers)
-            driver.go(piece.withUnsafeBytes { driver.connection.receive($0, at: .origin) })
+            driver.go(driver.connection.receive(piece.span, at: .origin))
             try driver.checkBounds(piece.count)
             driver.connection.returnBuffers(to: &driver.buffers)
         }

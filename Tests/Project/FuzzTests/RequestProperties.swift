@@ -71,7 +71,7 @@ enum RequestProperties {
         _ body: [UInt8]
     ) throws(BrokenProperty) {
         var server = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
-        var effect = output.withUnsafeBytes { server.receive($0, at: .origin) }
+        var effect = server.receive(output.span, at: .origin)
         if case .decide = effect { effect = server.proceed(at: .origin) }
         switch effect {
         case .answer(let head, let read):

@@ -113,6 +113,15 @@ import Testing
         #expect(!Self.allows(target, toImport: module))
     }
 
+    @Test func `the parsers and writers of HTTP have no unsafe code`() {
+        let files = SourceTree.sources.filter { $0.target == "HTTP1" }
+        #expect(files.count > 20)
+        for file in files {
+            let found = file.lines.filter { $0.contains(/[uU]nsafe|withUTF8|utf8Start|unchecked:/) }
+            #expect(found == [], "\(file.path) must use Bytes.swift")
+        }
+    }
+
     @Test func `the pure targets read no clock and no chance of the system`() {
         let sources = [
             "ContinuousClock", "SuspendingClock", "SystemRandomNumberGenerator", ".random(in:",

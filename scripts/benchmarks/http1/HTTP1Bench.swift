@@ -30,13 +30,14 @@ struct HTTP1Bench: ~Copyable {
     /// them.
     mutating func run(_ count: Int) {
         for _ in 0..<count {
-            let effect = request.withUnsafeBytes { receive($0) }
+            let bytes: [UInt8] = request
+            let effect = receive(bytes.span)
             serve(effect)
             connection.returnBuffers(to: &buffers)
         }
     }
 
-    private mutating func receive(_ bytes: UnsafeRawBufferPointer) -> ServerEffect {
+    private mutating func receive(_ bytes: borrowing Span<UInt8>) -> ServerEffect {
         if workload == .known, let head, head.begins(bytes) {
             return connection.receive(
                 bytes,

@@ -157,7 +157,7 @@ package final class ClientConnection {
     package func write(
         atMost budget: Int,
         at now: Instant,
-        _ write: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Int?
+        _ write: (borrowing Span<UInt8>, borrowing Span<UInt8>) -> Int?
     ) -> Int {
         var left: Int = budget
         while !output.isEmpty, left > 0 {

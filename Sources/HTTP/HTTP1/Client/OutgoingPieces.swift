@@ -66,14 +66,15 @@ struct OutgoingPieces: Sendable {
     /// Calls `body` with the next two pieces; each may be empty.
     @inline(__always)
     func withNext<Result>(
-        _ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Result
+        _ body: (borrowing Span<UInt8>, borrowing Span<UInt8>) -> Result
     ) -> Result {
-        (pieces.isEmpty ? open.bytes : pieces[first].bytes).withUnsafeBytes { one in
-            let rest = UnsafeRawBufferPointer(rebasing: one[written...])
-            guard !pieces.isEmpty else { return body(rest, .init(start: nil, count: 0)) }
-            let second: Piece = first + 1 < pieces.count ? pieces[first + 1] : open
-            return second.bytes.withUnsafeBytes { body(rest, $0) }
+        guard !pieces.isEmpty else {
+            let bytes: Span<UInt8> = open.bytes.span
+            return body(bytes.extracting(written...), bytes.extracting(first: 0))
         }
+        let one: [UInt8] = pieces[first].bytes
+        let second: [UInt8] = first + 1 < pieces.count ? pieces[first + 1].bytes : open.bytes
+        return body(one.span.extracting(written...), second.span)
     }
 
     /// Removes `number` bytes, which are written.

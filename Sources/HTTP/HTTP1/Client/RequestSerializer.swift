@@ -34,9 +34,9 @@ extension RequestHead {
 
     /// Serializes a head that `isValid` (RFC 9112 §3).
     func append(to output: inout [UInt8]) {
-        var name: String = method.name
+        let name: String = method.name
         ShortText.append(to: &output, capacity: 96 + name.utf8.count + fields.lineBytes) { text in
-            name.withUTF8 { text.put(bytes: $0) }
+            name.withBytes { text.put($0) }
             text.put(" ")
             text.put(fields.storage.span, targetRange)
             text.put(" HTTP/1.1")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import TextForms
 
 /// Reads the responses of a `ClientConnection` from bytes that arrive in any pieces.
 ///

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// Reads the body of one message, by its length or by its chunks (RFC 9112 §6, §7.1).
 ///
 /// `ServerConnection` and `ResponseReader` read bodies with it.
@@ -99,9 +101,7 @@ struct BodyDecoder: Equatable, Sendable {
     private mutating func readContent(_ bytes: borrowing Span<UInt8>) -> Int? {
         guard !bytes.isEmpty else { return nil }
         let count = min(contentAhead, bytes.count)
-        if !drops {
-            bytes.extracting(0..<count).withUnsafeBufferPointer { body.append(contentsOf: $0) }
-        }
+        if !drops { body.append(contentsOf: bytes.extracting(first: count)) }
         pass(count)
         return count
     }
@@ -191,7 +191,11 @@ struct BodyDecoder: Equatable, Sendable {
                 throw .tooManyFields(limit: limits.fields)
             }
             let field = try FieldLine(bytes, line, colon: bytes.colon(in: line))
-            if keepsTrailers { trailers.append(field, of: bytes) }
+            guard keepsTrailers else { return count }
+            trailers.append(
+                name: bytes.extracting(field.name),
+                value: bytes.extracting(field.value)
+            )
             return count
         }
     }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// The characters of HTTP's grammar (RFC 9110 §5.6, RFC 5234 appendix B).
 package enum ASCII {
     static let tab: UInt8 = 0x09
@@ -87,13 +89,13 @@ extension Span<UInt8> {
     private func holds(_ text: StaticString, at range: Range<Int>, ignoresCase: Bool) -> Bool {
         let length: Int = text.utf8CodeUnitCount
         guard range.upperBound &- range.lowerBound == length else { return false }
-        let own: RawSpan = bytes.extracting(range)
+        let own: Span<UInt8> = extracting(range)
         @inline(__always)
         func agrees<Word: FixedWidthInteger & BitwiseCopyable>(at offset: Int, _ sixth: Word)
             -> Bool
         {
-            let wanted = UnsafeRawPointer(text.utf8Start + offset).loadUnaligned(as: Word.self)
-            let found = own.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: Word.self)
+            let wanted: Word = text.withBytes { $0.load(Word.self, at: offset) }
+            let found: Word = own.load(Word.self, at: offset)
             // Letters have bit 6, and their cases differ in bit 5.
             return (wanted ^ found) & ~(ignoresCase ? (wanted & sixth) &>> 1 : 0) == 0
         }
@@ -118,15 +120,13 @@ extension Span<UInt8> {
     @inline(__always)
     func word(at index: Int) -> UInt64 {
         guard index >= 0, index <= count &- 8 else { return lastWord(at: index) }
-        return UInt64(
-            littleEndian: bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: index, as: UInt64.self)
-        )
+        return UInt64(littleEndian: load(UInt64.self, at: index))
     }
 
     private func lastWord(at start: Int) -> UInt64 {
         precondition(start >= 0 && start > count &- 8, "a word that is not the last")
         guard count < 8 else {
-            let last = bytes.unsafeLoadUnaligned(fromByteOffset: count &- 8, as: UInt64.self)
+            let last: UInt64 = load(UInt64.self, at: count &- 8)
             return UInt64(littleEndian: last) >> (8 &* (start &+ 8 &- count))
         }
         var word: UInt64 = 0
@@ -202,19 +202,16 @@ extension Span<UInt8> {
     private func search(from start: Int, to end: Int, _ mark: (UInt64, _ ones: UInt64) -> UInt64)
         -> Int
     {
-        precondition(start >= 0 && end <= count, "a search beyond the bytes")
         let ones: UInt64 = 0x0101_0101_0101_0101
-        var index: Int = start
-        // A word may reach beyond `end`, but not beyond the span.
-        let stop: Int = Swift.min(end, count &- 7)
-        while index < stop {
-            let word = bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: index, as: UInt64.self)
-            let found: UInt64 = mark(UInt64(littleEndian: word), ones) & (ones &* 0x80)
-            if found != 0 { return Swift.min(end, index &+ found.trailingZeroBitCount / 8) }
-            index &+= 8
+        var found: UInt64 = 0
+        let index: Int = scanWords(from: start, to: end) { word in
+            found = mark(word, ones) & (ones &* 0x80)
+            return found != 0
         }
-        guard index < end else { return end }
-        let found: UInt64 = mark(lastWord(at: index), ones) & (ones &* 0x80)
+        if found == 0 {
+            guard index < end else { return end }
+            found = mark(lastWord(at: index), ones) & (ones &* 0x80)
+        }
         return Swift.min(end, index &+ found.trailingZeroBitCount / 8)
     }
 
@@ -223,7 +220,7 @@ extension Span<UInt8> {
     func first(notIn table: CharacterTable, from start: Int, to end: Int) -> Int {
         precondition(start >= 0 && end <= count, "a search beyond the bytes")
         var index: Int = start
-        while index < end, table.contains(self[unchecked: index]) { index &+= 1 }
+        while index < end, table.contains(self[index]) { index &+= 1 }
         return index
     }
 
@@ -233,8 +230,19 @@ extension Span<UInt8> {
         firstControl(from: range.lowerBound, to: range.upperBound) == range.upperBound
     }
 
-    func string(_ range: Range<Int>) -> String {
-        extracting(range).withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }
+    package func equals(_ other: borrowing Span<UInt8>) -> Bool {
+        count == other.count && indices.allSatisfy { self[$0] == other[$0] }
+    }
+
+    func equalsIgnoringCase(_ other: borrowing Span<UInt8>) -> Bool {
+        guard count == other.count else { return false }
+        for index in indices
+        where self[index] != other[index]
+            && ASCII.lowercased(self[index]) != ASCII.lowercased(other[index])
+        {
+            return false
+        }
+        return true
     }
 }
 

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// What the name of a field means: its token and its roles.
 struct FieldName: Hashable, Sendable {
     private struct Listed: Sendable {
@@ -44,14 +46,14 @@ struct FieldName: Hashable, Sendable {
     private static let table: InlineArray<256, Listed> = {
         var table = InlineArray<256, Listed>(repeating: Listed())
         func add(_ text: StaticString, _ token: FieldToken, _ roles: FieldRoles) {
-            text.withUTF8Buffer { bytes in
-                let key = Key(bytes.span, bytes.indices)
+            text.withBytes { bytes in
+                let key = Key(bytes, bytes.indices)
                 var next: UInt8 = key.slot
                 while ![Key(), key].contains(table[Int(next)].key) { next &+= 1 }
                 let slot = Int(next)
                 if token != .other { table[slot].name.token = token }
                 (table[slot].key, table[slot].text) = (key, text)
-                table[slot].name.roles |= roles | rolesOfPrefix(bytes.span)
+                table[slot].name.roles |= roles | rolesOfPrefix(bytes)
             }
         }
         for token in FieldToken.allCases.dropFirst() { add(token.name, token, .none) }
@@ -63,7 +65,7 @@ struct FieldName: Hashable, Sendable {
 
     /// One for each bit of `HeaderFields.Summary.tokens`.
     private static let ofTokens = InlineArray<64, FieldName> { number in
-        (FieldToken(rawValue: UInt8(number)) ?? .other).name.withUTF8Buffer { FieldName($0.span) }
+        (FieldToken(rawValue: UInt8(number)) ?? .other).name.withBytes { FieldName($0) }
     }
 
     /// For each byte: 0 for a letter, a digit or a hyphen, 1 for another sign of a token, or 2.
@@ -116,7 +118,7 @@ struct FieldName: Hashable, Sendable {
             roles = Self.rolesOfPrefix(name)
             return
         }
-        let plain: [UInt8] = name.withUnsafeBufferPointer { $0.map(Self.folded) }
+        let plain: [UInt8] = Array(name).map(Self.folded)
         roles = FieldName(plain.span).roles.ofAlias
     }
 
@@ -143,7 +145,7 @@ struct FieldName: Hashable, Sendable {
     }
 
     private static func isPrefix(_ text: StaticString) -> Bool {
-        text.withUTF8Buffer { $0.last == UInt8(ascii: "-") }
+        text.withBytes { $0[$0.count - 1] == UInt8(ascii: "-") }
     }
 
     private static func rolesOfPrefix(_ name: borrowing Span<UInt8>) -> FieldRoles {

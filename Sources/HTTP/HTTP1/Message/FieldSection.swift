@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// Reads the fields of one head while their lines arrive, and enforces their limits.
 struct FieldSection: Equatable, Sendable {
     /// Room for the fields of most heads.
@@ -25,8 +27,7 @@ struct FieldSection: Equatable, Sendable {
             }
         }
         guard isComplete == true else { return false }
-        let head: Range<Int> = 0..<scanner.lineStart
-        fields.edit(bytes: head.count, fields: 0) { $0.write { $0.put(bytes, head) } }
+        _ = fields.store(bytes.extracting(first: scanner.lineStart))
         return true
     }
 
@@ -54,23 +55,28 @@ struct FieldSection: Equatable, Sendable {
         return nil
     }
 
-    /// Adds a line that `editor` has written; returns false if it is not the field that was meant.
+    /// Adds a field of HTTP/2; returns false if HTTP/1.1 would read its line as another field.
     mutating func add(
-        _ line: Range<Int>,
-        nameLength: Int,
-        by editor: inout HeaderFields.Editor,
+        _ name: borrowing Span<UInt8>,
+        _ value: borrowing Span<UInt8>,
+        to fields: inout HeaderFields,
         _ limits: HeadLimits
     ) throws(HTTPFault) -> Bool {
-        let text: HeaderFields.Bytes = editor.text
-        let colon: Int = text.span.colon(in: line)
-        guard colon == line.lowerBound &+ nameLength, text.span.isFieldValue(line) else {
-            return false
+        try fields.edit(bytes: name.count &+ value.count &+ 4, fields: 1) {
+            editor throws(HTTPFault) in
+            let line: Range<Int> = editor.write(line: name, value)
+            let (colon, count): (Int, Int) = (line.lowerBound &+ name.count, editor.summary.count)
+            let entry: HeaderFields.Entry? = try editor.text.withBytes { text throws(HTTPFault) in
+                guard text.isFieldValue(line) else { return nil }
+                let field = try FieldLine(text, line, colon: colon)
+                guard field.token != .other || text.colon(in: line) == colon else { return nil }
+                try admit(line, after: count, limits)
+                let isLine: Bool = field.value.lowerBound == colon &+ 2
+                return try self.entry(field, isLine: isLine, text, limits)
+            }
+            if let entry { editor.add(entry) }
+            return entry != nil
         }
-        try admit(line, after: editor.summary.count, limits)
-        let field = try FieldLine(text.span, line, colon: colon)
-        let isLine: Bool = field.value.lowerBound == colon &+ 2
-        editor.add(try entry(field, isLine: isLine, text.span, limits))
-        return true
     }
 
     /// Counts a line that follows `count` others against the limits.

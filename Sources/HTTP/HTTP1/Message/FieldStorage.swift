@@ -110,91 +110,76 @@ package struct HeaderFields: Sendable {
         @inline(__always)
         subscript(index: Int) -> Entry {
             precondition(index >= 0 && index < endIndex, "there is no such field")
-            let offset: Int = start &+ index &* entryBytes
-            return storage.withUnsafeBytes {
-                $0.loadUnaligned(fromByteOffset: offset, as: Entry.self)
-            }
+            return storage.span.load(Entry.self, at: start &+ index &* entryBytes)
         }
     }
 
     /// Adds text and entries within the room that `edit` has made; more traps.
     struct Editor {
-        fileprivate let bytes: UnsafeMutableBufferPointer<UInt8>
+        var text: ShortText
+        fileprivate var entries: ShortText
+        /// Its `byteCount` is that of the beginning.
         fileprivate(set) var summary: Summary
 
-        /// The text, and the room behind it.
-        var text: Bytes { Bytes(start: bytes.baseAddress, count: summary.entryStart) }
-        var hasRoomForEntry: Bool { summary.entryEnd &+ entryBytes <= bytes.count &- tailBytes }
+        var hasRoomForEntry: Bool { entries.room >= entryBytes }
 
         @inline(__always)
         mutating func add(_ entry: Entry) {
-            precondition(hasRoomForEntry, "more fields than there is room for")
-            UnsafeMutableRawBufferPointer(bytes)
-                .storeBytes(of: entry, toByteOffset: summary.entryEnd, as: Entry.self)
+            entries.put(record: entry)
             summary.add(entry.token, entry.roles)
         }
 
-        /// Returns the range of what `body` writes.
+        /// Returns the range of the copy.
         @inline(__always) @discardableResult
-        mutating func write(_ body: (inout ShortText) -> Void) -> Range<Int> {
-            let start: Int = summary.byteCount
-            var room = ShortText(buffer: .init(rebasing: bytes[start..<summary.entryStart]))
-            body(&room)
-            summary.byteCount &+= room.written.count
-            return Range(uncheckedBounds: (start, summary.byteCount))
+        mutating func write(_ bytes: borrowing Span<UInt8>) -> Range<Int> {
+            let start: Int = text.length
+            text.put(bytes)
+            return Range(uncheckedBounds: (start, text.length))
         }
 
         /// Writes a field as its line has it, after a line end, so that it is sent with one copy.
         ///
         /// - Returns: the range of the line, which takes four bytes more than name and value.
         @inline(__always)
-        mutating func write(line name: Bytes, _ value: Bytes) -> Range<Int> {
-            let written: Range<Int> = write { room in
-                room.put("\r\n")
-                room.put(bytes: name)
-                room.put(": ")
-                room.put(bytes: value)
-            }
-            return Range(uncheckedBounds: (written.lowerBound &+ 2, written.upperBound))
+        mutating func write(line name: borrowing Span<UInt8>, _ value: borrowing Span<UInt8>)
+            -> Range<Int>
+        {
+            text.put("\r\n")
+            let start: Int = text.length
+            text.put(name)
+            text.put(": ")
+            text.put(value)
+            return Range(uncheckedBounds: (start, text.length))
         }
 
         mutating func removeEntries() {
-            summary = Summary(byteCount: summary.byteCount, entryStart: summary.entryStart)
+            entries.rewind()
+            summary = Summary(entryStart: summary.entryStart)
         }
 
-        /// Adds entries of a text that now begins at `start`; they may lie in this editor's room.
+        /// Adds the entries in `bytes`, whose text now begins at `start`.
         @inline(__always)
-        mutating func add(
-            _ entries: UnsafeBufferPointer<Entry>,
-            movedBy start: Int,
-            except roles: FieldRoles
-        ) {
-            var sum: Summary = summary
-            let offset = UInt32(start)
-            let end: Int = sum.entryEnd &+ entries.count &* entryBytes
-            precondition(end <= bytes.count &- tailBytes, "more fields than there is room for")
-            guard let first = entries.baseAddress, let base = bytes.baseAddress else { return }
-            var next = UnsafeMutableRawPointer(base + sum.entryEnd)
-            for index in 0..<entries.count where !first[index].roles.meets(roles) {
-                sum.add(first[index].token, first[index].roles)
-                next.copyMemory(from: first + index, byteCount: entryBytes)
-                if offset > 0 { next.assumingMemoryBound(to: Entry.self).pointee.move(by: offset) }
-                next += entryBytes
+        mutating func add(_ bytes: borrowing Span<UInt8>, movedBy start: Int, except: FieldRoles) {
+            var editor: Editor = self
+            var offset: Int = 0
+            while offset <= bytes.count &- entryBytes {
+                var entry: Entry = bytes.load(Entry.self, at: offset)
+                offset &+= entryBytes
+                guard !entry.roles.meets(except) else { continue }
+                entry.move(by: UInt32(truncatingIfNeeded: start))
+                editor.add(entry)
             }
-            summary = sum
+            self = editor
         }
 
         /// Closes the gaps of the entries that have one of the roles.
         @inline(__always)
         mutating func removeEntries(with roles: FieldRoles) {
-            let room = UnsafeRawBufferPointer(bytes)[summary.entryStart..<summary.entryEnd]
+            let former: ShortText = entries
             removeEntries()
-            let all = UnsafeRawBufferPointer(rebasing: room).assumingMemoryBound(to: Entry.self)
-            add(all, movedBy: 0, except: roles)
+            former.withBytes { add($0.extracting(first: former.length), movedBy: 0, except: roles) }
         }
     }
-
-    package typealias Bytes = UnsafeBufferPointer<UInt8>
 
     private static let zeros = [UInt8](repeating: 0, count: 4_096)
 
@@ -203,33 +188,16 @@ package struct HeaderFields: Sendable {
     package init() {}
 
     @inline(__always) var summary: Summary {
-        storage.withUnsafeBytes { bytes in
-            guard !bytes.isEmpty else { return Summary() }
-            return bytes.loadUnaligned(
-                fromByteOffset: bytes.count &- tailBytes,
-                as: Summary.self
-            )
-        }
+        storage.isEmpty
+            ? Summary() : storage.span.load(Summary.self, at: storage.count &- tailBytes)
     }
 
     /// Belongs to the `RequestHead` of these fields.
     @inline(__always) var request: RequestHead.Layout {
-        get {
-            storage.withUnsafeBytes { bytes in
-                precondition(!bytes.isEmpty, "a request without a target")
-                let offset: Int = bytes.count &- requestBytes
-                return bytes.loadUnaligned(fromByteOffset: offset, as: RequestHead.Layout.self)
-            }
-        }
+        get { storage.span.load(RequestHead.Layout.self, at: storage.count &- requestBytes) }
         set {
             reserve(0, fields: 0)
-            storage.withUnsafeMutableBytes {
-                $0.storeBytes(
-                    of: newValue,
-                    toByteOffset: $0.count &- requestBytes,
-                    as: RequestHead.Layout.self
-                )
-            }
+            storage.store(newValue, at: storage.count &- requestBytes)
         }
     }
 
@@ -237,15 +205,32 @@ package struct HeaderFields: Sendable {
         Entries(storage: storage, start: summary.entryStart, endIndex: summary.count)
     }
 
-    /// Lends the text and the entries, for a loop that each request runs.
+    /// Lends each entry with the text, for a loop that each request runs.
     @inline(__always)
-    func withParts(_ body: (_ text: Bytes, UnsafeBufferPointer<Entry>) -> Void) {
+    func forEachEntry(_ body: (Entry, borrowing Span<UInt8>) -> Void) {
         let summary: Summary = summary
-        storage.withUnsafeBufferPointer { bytes in
-            let entries = UnsafeRawBufferPointer(bytes)[summary.entryStart..<summary.entryEnd]
-            UnsafeRawBufferPointer(rebasing: entries).withMemoryRebound(to: Entry.self) {
-                body(bytes, $0)
-            }
+        let bytes: Span<UInt8> = storage.span
+        var offset: Int = summary.entryStart
+        while offset < summary.entryEnd {
+            body(bytes.load(Entry.self, at: offset), bytes)
+            offset &+= entryBytes
+        }
+    }
+
+    /// Copies the text of `other`, and its fields that have none of the roles.
+    package mutating func append(
+        contentsOf other: HeaderFields,
+        except unwanted: FieldRoles = .none
+    ) {
+        let sum: Summary = other.summary
+        edit(bytes: sum.byteCount, fields: sum.count) { editor in
+            let bytes: Span<UInt8> = other.storage.span
+            let start: Int = editor.write(bytes.extracting(first: sum.byteCount)).lowerBound
+            editor.add(
+                bytes.extracting(sum.entryStart..<sum.entryEnd),
+                movedBy: start,
+                except: unwanted
+            )
         }
     }
 
@@ -257,10 +242,18 @@ package struct HeaderFields: Sendable {
         _ body: (inout Editor) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         reserve(count, fields: fields)
-        let summary: Summary = summary
-        return try storage.withUnsafeMutableBufferPointer { bytes throws(Failure) in
-            var editor = Editor(bytes: bytes, summary: summary)
-            defer { Self.store(editor.summary, in: UnsafeMutableRawBufferPointer(bytes)) }
+        let (summary, end): (Summary, Int) = (summary, storage.count &- tailBytes)
+        return try ShortText.edit(
+            &storage,
+            (summary.byteCount, summary.entryStart),
+            (summary.entryEnd, end)
+        ) { text, entries, rest throws(Failure) in
+            var editor = Editor(text: text, entries: entries, summary: summary)
+            var tail: ShortText = rest
+            defer {
+                editor.summary.byteCount = editor.text.length
+                tail.put(record: editor.summary)
+            }
             return try body(&editor)
         }
     }
@@ -271,8 +264,7 @@ package struct HeaderFields: Sendable {
     /// Forgets fields and text, and keeps the buffer for the next ones.
     package mutating func removeAll() {
         guard isWorthKeeping else { return storage = [] }
-        let empty = Summary(entryStart: summary.entryStart)
-        storage.withUnsafeMutableBytes { Self.store(empty, in: $0) }
+        storage.store(Summary(entryStart: summary.entryStart), at: storage.count - tailBytes)
     }
 
     /// Makes room for fields with `count` bytes, so that they are appended without further copies.
@@ -303,25 +295,19 @@ package struct HeaderFields: Sendable {
         var larger: [UInt8] =
             total <= Self.zeros.count
             ? Array(Self.zeros.span.extracting(first: total)) : Array(repeating: 0, count: total)
-        larger.withUnsafeMutableBytes { target in
-            Self.store(next, in: target)
-            guard !storage.isEmpty else { return }
-            storage.withUnsafeBytes { source in
-                func copy(_ part: Range<Int>, to start: Int) {
-                    UnsafeMutableRawBufferPointer(rebasing: target[start...])
-                        .copyMemory(from: .init(rebasing: source[part]))
-                }
-                copy(0..<former.byteCount, to: 0)
-                copy(former.entryStart..<former.entryEnd, to: next.entryStart)
-                copy(source.count - requestBytes..<source.count, to: total - requestBytes)
+        larger.store(next, at: total - tailBytes)
+        if !storage.isEmpty {
+            larger.store(request, at: total - requestBytes)
+            ShortText.edit(&larger, (0, next.entryStart), (next.entryStart, total)) {
+                first,
+                second,
+                _ in
+                var (text, entries): (ShortText, ShortText) = (first, second)
+                text.put(storage.span.extracting(first: former.byteCount))
+                entries.put(storage.span.extracting(former.entryStart..<former.entryEnd))
             }
         }
         storage = larger
-    }
-
-    @inline(__always)
-    private static func store(_ summary: Summary, in bytes: UnsafeMutableRawBufferPointer) {
-        bytes.storeBytes(of: summary, toByteOffset: bytes.count &- tailBytes, as: Summary.self)
     }
 }
 

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// The name of a field that a proxy looks for, or that most heads have; the parser sets it.
 ///
 /// A search for a token then tests one bit instead of all names.
@@ -115,9 +117,8 @@ extension HeaderFields {
     package func contains(_ token: FieldToken) -> Bool { summary.tokens & token.bit != 0 }
 
     /// Lends the value of the first such field, if there is one.
-    package func withValue(of token: FieldToken, _ body: (Bytes) -> Void) {
-        guard let range = range(of: token) else { return }
-        storage.withUnsafeBufferPointer { body(Bytes(rebasing: $0[range])) }
+    package func withValue(of token: FieldToken, _ body: (borrowing Span<UInt8>) -> Void) {
+        if let range = range(of: token) { body(storage.span.extracting(range)) }
     }
 
     package func repeats(_ token: FieldToken) -> Bool { summary.repeatedTokens & token.bit != 0 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// Parses the head of one request while its bytes arrive.
 struct HeadParser: Equatable, Sendable {
     private var scanner = LineScanner()
@@ -83,6 +85,26 @@ struct RequestLine: Equatable, Sendable {
         // for its version.
         version = try Self.version(bytes, targetEnd + 1..<end)
         target = try RequestTarget(bytes, targetStart..<targetEnd, method: method)
+        guard limits.allowsLooseTargets || !target.isLoose else { throw .badRequest(.target) }
+    }
+
+    /// Checks the method and the target of a request of HTTP/2, as if they stood in a line.
+    init(
+        _ bytes: borrowing Span<UInt8>,
+        method name: Range<Int>,
+        _ range: Range<Int>,
+        _ limits: HeadLimits
+    ) throws(HTTPFault) {
+        guard name.count + range.count + "  HTTP/1.1".utf8.count <= limits.firstLineBytes else {
+            throw .uriTooLong(limit: limits.firstLineBytes)
+        }
+        guard !name.isEmpty, !range.isEmpty else { throw .badRequest(.requestLine) }
+        guard
+            bytes.first(notIn: ASCII.tokens, from: name.lowerBound, to: name.upperBound)
+                == name.upperBound
+        else { throw .badRequest(.method) }
+        (method, version) = (Self.method(bytes, name), .http11)
+        target = try RequestTarget(bytes, range, method: method)
         guard limits.allowsLooseTargets || !target.isLoose else { throw .badRequest(.target) }
     }
 

@@ -27,60 +27,32 @@ extension HeaderFields {
     }
 
     package mutating func append(_ token: FieldToken, _ value: String) {
-        var value: String = value
-        value.withUTF8 { append(token, bytes: $0) }
+        value.withBytes { append(token, bytes: $0) }
     }
 
     /// Appends the value of the first field `source` of `other`, if it has one, as `token`.
     package mutating func append(_ token: FieldToken, like source: FieldToken, of other: Self) {
-        guard let value = other.range(of: source) else { return }
-        other.storage.withUnsafeBufferPointer { append(token, bytes: Bytes(rebasing: $0[value])) }
+        other.withValue(of: source) { append(token, bytes: $0) }
     }
 
     @inline(__always)
-    private mutating func append(_ token: FieldToken, bytes value: Bytes) {
-        let name = Bytes(start: token.name.utf8Start, count: token.name.utf8CodeUnitCount)
-        append(FieldName(token), name, value)
+    private mutating func append(_ token: FieldToken, bytes value: borrowing Span<UInt8>) {
+        token.name.withBytes { append(FieldName(token), $0, value) }
     }
 
     package mutating func append(_ name: String, _ value: String) {
-        var name: String = name
-        var value: String = value
-        name.withUTF8 { name in value.withUTF8 { append(nameBytes: name, valueBytes: $0) } }
+        name.withBytes { name in value.withBytes { append(name: name, value: $0) } }
     }
 
-    /// Copies the text of `other`, and its fields that have none of the roles.
-    package mutating func append(
-        contentsOf other: HeaderFields,
-        except unwanted: FieldRoles = .none
+    package mutating func append(name: borrowing Span<UInt8>, value: borrowing Span<UInt8>) {
+        append(FieldName(name), name, value)
+    }
+
+    private mutating func append(
+        _ meaning: FieldName,
+        _ name: borrowing Span<UInt8>,
+        _ value: borrowing Span<UInt8>
     ) {
-        let count: Int = other.summary.byteCount
-        edit(bytes: count, fields: other.count) { editor in
-            other.withParts { text, entries in
-                let start: Int = editor.write { $0.put(text.span, 0..<count) }.lowerBound
-                editor.add(entries, movedBy: start, except: unwanted)
-            }
-        }
-    }
-
-    /// Copies a parsed field.
-    mutating func append(_ line: FieldLine, of bytes: borrowing Span<UInt8>) {
-        bytes.withUnsafeBufferPointer { bytes in
-            append(
-                nameBytes: UnsafeBufferPointer(rebasing: bytes[line.name]),
-                valueBytes: UnsafeBufferPointer(rebasing: bytes[line.value])
-            )
-        }
-    }
-
-    package mutating func append(
-        nameBytes: UnsafeBufferPointer<UInt8>,
-        valueBytes: UnsafeBufferPointer<UInt8>
-    ) {
-        append(FieldName(nameBytes.span), nameBytes, valueBytes)
-    }
-
-    private mutating func append(_ meaning: FieldName, _ name: Bytes, _ value: Bytes) {
         edit(bytes: name.count &+ value.count &+ 4, fields: 1) { editor in
             let line: Range<Int> = editor.write(line: name, value)
             let colon: Int = line.lowerBound &+ name.count
@@ -89,9 +61,10 @@ extension HeaderFields {
                 value: colon &+ 2..<line.upperBound,
                 meaning: meaning
             )
-            let text: Bytes = editor.text
-            let isClean: Bool = text.span.isFieldValue(field.value)
-            editor.add(Entry(field, isClean: isClean, isLine: true, in: text.span))
+            let entry: Entry = editor.text.withBytes { text in
+                Entry(field, isClean: text.isFieldValue(field.value), isLine: true, in: text)
+            }
+            editor.add(entry)
         }
     }
 
@@ -131,14 +104,11 @@ extension HeaderFields {
     }
 
     /// Appends text that belongs to no field, and returns its range.
-    mutating func store(_ text: Bytes) -> Range<Int> {
-        edit(bytes: text.count, fields: 0) { $0.write { $0.put(bytes: text) } }
+    mutating func store(_ text: borrowing Span<UInt8>) -> Range<Int> {
+        edit(bytes: text.count, fields: 0) { $0.write(text) }
     }
 
-    mutating func store(_ text: String) -> Range<Int> {
-        var text: String = text
-        return text.withUTF8 { store($0) }
-    }
+    mutating func store(_ text: String) -> Range<Int> { text.withBytes { store($0) } }
 
     /// Removes the entries that meet the condition; without such an entry, nothing is copied.
     mutating func removeEntries(where isUnwanted: (Self, Entry) -> Bool) {
@@ -165,7 +135,8 @@ extension HeaderFields {
             let old = latin1(entry.value)
             let new = change(name, old)
             guard new != old else { continue }
-            let value: Range<Int> = Self.bytes(ofLatin1: new).withUnsafeBufferPointer { store($0) }
+            let bytes: [UInt8] = Self.bytes(ofLatin1: new)
+            let value: Range<Int> = store(bytes.span)
             if changed.isEmpty { changed = Array(entries) }
             changed[index] = Entry(name: entry.name, value: value, in: storage.span)
         }
@@ -188,25 +159,10 @@ extension HeaderFields {
         }
     }
 
-    func string(_ range: Range<Int>) -> String {
-        storage.withUnsafeBufferPointer {
-            String(decoding: UnsafeBufferPointer(rebasing: $0[range]), as: UTF8.self)
-        }
-    }
+    func string(_ range: Range<Int>) -> String { storage.span.string(range) }
 
     private func has(_ entry: Entry, _ name: String) -> Bool {
-        var name: String = name
-        return name.withUTF8 { wanted in
-            guard entry.name.count == wanted.count else { return false }
-            let own: Span<UInt8> = storage.span.extracting(entry.name)
-            for index in own.indices
-            where own[index] != wanted[index]
-                && ASCII.lowercased(own[index]) != ASCII.lowercased(wanted[index])
-            {
-                return false
-            }
-            return true
-        }
+        name.withBytes { storage.span.extracting(entry.name).equalsIgnoringCase($0) }
     }
 }
 

@@ -147,7 +147,7 @@ package struct RequestHead: Sendable {
 
     package var targetHash: UInt64 {
         var hash = FNVHash()
-        fields.storage.span.extracting(targetRange).withUnsafeBufferPointer { hash.add($0) }
+        hash.add(fields.storage.span.extracting(targetRange))
         return hash.value
     }
 
@@ -184,31 +184,24 @@ package struct RequestHead: Sendable {
     ///
     /// Takes equally long wherever they differ: otherwise the time would reveal a token in the
     /// head, byte by byte.
-    package func begins(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    package func begins(_ bytes: borrowing Span<UInt8>) -> Bool {
         guard let count = byteCount, bytes.count >= count, count >= 8 else { return false }
         // The length is no secret, so that a head of another length may fail early.
-        guard bytes.loadUnaligned(fromByteOffset: count - 4, as: UInt32.self) == Self.end else {
-            return false
+        guard bytes.load(UInt32.self, at: count - 4) == Self.end else { return false }
+        let own: Span<UInt8> = fields.storage.span.extracting(first: count)
+        let other: Span<UInt8> = bytes.extracting(first: count)
+        var difference: UInt64 = own.word(at: count - 8) ^ other.word(at: count - 8)
+        var index: Int = 0
+        while index <= count &- 8 {
+            difference |= own.load(UInt64.self, at: index) ^ other.load(UInt64.self, at: index)
+            index &+= 8
         }
-        return fields.storage.withUnsafeBytes { own in
-            var difference: UInt64 = 0
-            var index = 0
-            while index + 8 <= count {
-                difference |=
-                    own.loadUnaligned(fromByteOffset: index, as: UInt64.self)
-                    ^ bytes.loadUnaligned(fromByteOffset: index, as: UInt64.self)
-                index += 8
-            }
-            difference |=
-                own.loadUnaligned(fromByteOffset: count - 8, as: UInt64.self)
-                ^ bytes.loadUnaligned(fromByteOffset: count - 8, as: UInt64.self)
-            return difference == 0
-        }
+        return difference == 0
     }
 
     /// Whether both were sent as the same bytes.
     package func hasSameBytes(as other: RequestHead) -> Bool {
-        byteCount == other.byteCount && other.fields.storage.withUnsafeBytes { begins($0) }
+        byteCount == other.byteCount && begins(other.fields.storage.span)
     }
 
     /// Whether both are copies of one head.

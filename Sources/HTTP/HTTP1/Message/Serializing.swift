@@ -15,18 +15,15 @@ extension HeaderFields {
 extension ShortText {
     @inline(__always)
     mutating func put(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) {
-        bytes.extracting(range).withUnsafeBufferPointer { put(bytes: $0) }
+        put(bytes.extracting(range))
     }
 
-    mutating func put(value text: String) {
-        var text: String = text
-        text.withUTF8 { put(value: $0.span) }
-    }
+    mutating func put(value text: String) { text.withBytes { put(value: $0) } }
 
     /// Replaces control characters other than the tab by spaces: a line end in a value would begin
     /// another field, and let a stranger inject it.
     mutating func put(value: borrowing Span<UInt8>) {
-        guard !value.isFieldValue(value.indices) else { return put(value, value.indices) }
+        guard !value.isFieldValue(value.indices) else { return put(value) }
         for index in value.indices {
             put(byte: value.isFieldValue(index..<index + 1) ? value[index] : ASCII.space)
         }
@@ -36,52 +33,35 @@ extension ShortText {
     ///
     /// Fields that have come as consecutive lines take one copy.
     mutating func put(_ fields: borrowing HeaderFields, except dropped: FieldRoles) {
-        fields.withParts { bytes, entries in
-            var (start, end): (Int, Int) = (0, 0)
-            for index in entries.indices where !entries[index].roles.meets(dropped | .invalid) {
-                let isLine: Bool = entries[index].isLine
-                if case let next = entries[index].name.lowerBound &- 2, !isLine || next != end {
-                    if end > 0 { put(bytes.span, start..<end) }
-                    start = isLine ? next : 0
-                }
-                end = isLine ? entries[index].value.upperBound : 0
-                if !isLine { put(lineOf: entries, index, bytes.span) }
+        var (start, end): (Int, Int) = (0, 0)
+        fields.forEachEntry { entry, bytes in
+            guard !entry.roles.meets(dropped | .invalid) else { return }
+            if case let next = entry.name.lowerBound &- 2, !entry.isLine || next != end {
+                if end > 0 { put(bytes, start..<end) }
+                start = entry.isLine ? next : 0
             }
-            if end > 0 { put(bytes.span, start..<end) }
+            end = entry.isLine ? entry.value.upperBound : 0
+            if !entry.isLine { put(line: entry.name, entry.value, of: bytes) }
         }
+        if end > 0 { put(fields.storage.span, start..<end) }
     }
 
     @inline(never)
     private mutating func put(
-        lineOf entries: UnsafeBufferPointer<HeaderFields.Entry>,
-        _ index: Int,
-        _ bytes: borrowing Span<UInt8>
+        line name: Range<Int>,
+        _ value: Range<Int>,
+        of bytes: borrowing Span<UInt8>
     ) {
-        let entry: HeaderFields.Entry = entries[index]
         put("\r\n")
-        put(bytes, entry.name)
+        put(bytes, name)
         put(": ")
-        put(value: bytes.extracting(entry.value))
-    }
-}
-
-extension [UInt8] {
-    package init(_ bytes: borrowing Span<UInt8>) {
-        self = bytes.withUnsafeBufferPointer { Array($0) }
-    }
-
-    package mutating func append(contentsOf bytes: borrowing Span<UInt8>) {
-        bytes.withUnsafeBufferPointer { append(contentsOf: $0) }
+        put(value: bytes.extracting(value))
     }
 }
 
 /// The framing that requests and responses have in common.
 extension [UInt8] {
-    mutating func append(_ text: StaticString) {
-        append(
-            contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
-        )
-    }
+    mutating func append(_ text: StaticString) { text.withBytes { append(contentsOf: $0) } }
 
     /// Appends the line before a chunk; a line end follows the chunk's content (RFC 9112 §7.1).
     mutating func append(chunkSize size: Int) {
@@ -107,46 +87,27 @@ extension [UInt8] {
 
 /// What HTTP/2 sends, which frames fields by itself.
 extension HeaderFields {
-    package typealias Field = (name: Bytes, value: Bytes)
+    package typealias FieldReader = (_ name: borrowing Span<UInt8>, borrowing Span<UInt8>) -> Void
 
     /// Lends the fields that HTTP/2 allows, without white space around their values.
-    package func withFields(_ body: (UnsafeBufferPointer<Field>) -> Void) {
-        withFields(after: nil, except: .none, body)
-    }
-
-    fileprivate func withFields(
-        after first: Field?,
-        except dropped: FieldRoles,
-        _ body: (UnsafeBufferPointer<Field>) -> Void
-    ) {
-        withParts { bytes, entries in
-            withUnsafeTemporaryAllocation(of: Field.self, capacity: entries.count + 1) { fields in
-                var count: Int = 0
-                func add(_ field: Field) {
-                    fields.initializeElement(at: count, to: field)
-                    count &+= 1
-                }
-                if let first { add(first) }
-                for entry in entries
-                where entry.isClean && !entry.roles.meets(dropped | .invalid | .ofConnection) {
-                    let value: Range<Int> = bytes.span.trimmed(entry.value)
-                    add((Bytes(rebasing: bytes[entry.name]), Bytes(rebasing: bytes[value])))
-                }
-                body(UnsafeBufferPointer(rebasing: fields[..<count]))
+    ///
+    /// Their bytes stay where they are for as long as these fields exist.
+    package func forEachFieldOfHTTP2(except dropped: FieldRoles = .none, _ read: FieldReader) {
+        forEachEntry { entry, bytes in
+            guard entry.isClean, !entry.roles.meets(dropped | .invalid | .ofConnection) else {
+                return
             }
+            read(bytes.extracting(entry.name), bytes.extracting(bytes.trimmed(entry.value)))
         }
     }
 }
 
 extension ServerResponse {
     /// The same with `Date`; the connection adds the length and the request's ID.
-    package func withFields(_ body: (UnsafeBufferPointer<HeaderFields.Field>) -> Void) {
+    package func forEachFieldOfHTTP2(_ read: HeaderFields.FieldReader) {
         head.fields.withDate(or: date) { value in
-            let name: StaticString = "date"
-            let date: HeaderFields.Field = (
-                .init(start: name.utf8Start, count: name.utf8CodeUnitCount), value
-            )
-            head.fields.withFields(after: date, except: .framing | .stamp, body)
+            ("date" as StaticString).withBytes { read($0, value) }
         }
+        head.fields.forEachFieldOfHTTP2(except: .framing | .stamp, read)
     }
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// The protocols that a request offers in `Upgrade` (RFC 9110 §7.8).
 ///
 /// After 101, a proxy passes bytes on unread. If the server still took them for requests, the

@@ -262,12 +262,7 @@ struct ProxyFrameCursor {
             let valueCount = Int(try number(2))
             let name = try take(nameCount)
             let value = try take(valueCount)
-            bytes.withUnsafeBufferPointer {
-                fields.append(
-                    nameBytes: .init(rebasing: $0[name]),
-                    valueBytes: .init(rebasing: $0[value])
-                )
-            }
+            fields.append(name: bytes.span.extracting(name), value: bytes.span.extracting(value))
             guard !fields.roles.meets(.invalid), fields.entries.last?.isClean == true else {
                 throw .invalid
             }

@@ -152,8 +152,10 @@ package enum ProxyFrameWriter {
     }
 
     private static func append(_ number: UInt64, bytes: Int, to body: inout [UInt8]) {
-        withUnsafeBytes(of: number.bigEndian) { whole in
-            body.append(contentsOf: UnsafeRawBufferPointer(rebasing: whole[(8 - bytes)...]))
+        ShortText.append(to: &body, capacity: 8) { text in
+            for place in (0..<bytes).reversed() {
+                text.put(byte: UInt8(truncatingIfNeeded: number >> (8 * place)))
+            }
         }
     }
 }

@@ -40,9 +40,9 @@ package struct ServerResponse {
 extension HeaderFields {
     /// Lends the value of `Date`.
     @inline(__always)
-    func withDate(or date: HTTPDate, _ body: (Bytes) -> Void) {
+    func withDate(or date: HTTPDate, _ body: (borrowing Span<UInt8>) -> Void) {
         guard !contains(.date) else { return withValue(of: .date, body) }
-        date.field.withUnsafeBufferPointer { body(.init(rebasing: $0[HTTPDate.name.count...])) }
+        body(date.field.span.extracting(HTTPDate.name.count...))
     }
 }
 
@@ -111,12 +111,12 @@ struct ResponseSerializer {
             text.put(statusLine: status)
             text.put(fields, except: .framing | .stamp)
             text.put("\r\nDate: ")
-            fields.withDate(or: date) { text.put(value: $0.span) }
+            fields.withDate(or: date) { text.put(value: $0) }
             if let id {
                 text.put("\r\nX-Request-Id: ")
                 text.put(value: id)
             }
-            if !closes { keepAlive.withUnsafeBufferPointer { text.put(bytes: $0) } }
+            if !closes { text.put(keepAlive.span) }
             putEnd(status, length: length, &text)
         }
     }
@@ -133,16 +133,15 @@ struct ResponseSerializer {
         if output.isEmpty {
             output.reserveCapacity(256 + response.head.count + response.rest.count)
         }
-        response.head.withUnsafeBufferPointer { output.append(contentsOf: $0) }
-        date.field.withUnsafeBufferPointer { output.append(contentsOf: $0) }
+        output.append(contentsOf: response.head)
+        output.append(contentsOf: date.field.span)
         output.append("\r\nX-Request-Id: ")
-        var requestID = requestID
-        requestID.withUTF8 { output.append(contentsOf: $0) }
+        requestID.withBytes { output.append(contentsOf: $0) }
         if !closes { output.append(contentsOf: keepAlive) }
         guard !closes, !saysKeepAlive, !isHead else {
             return appendRest(response.status, response.body, to: &output)
         }
-        response.rest.withUnsafeBufferPointer { output.append(contentsOf: $0) }
+        output.append(contentsOf: response.rest)
         return response.hasLargeBody ? response.body : nil
     }
 
@@ -194,7 +193,6 @@ extension ShortText {
         put("HTTP/1.1 ")
         put(digitsOf: UInt64(status.code))
         put(" ")
-        var reason: String = status.reason
-        reason.withUTF8 { put(bytes: $0) }
+        status.reason.withBytes { put($0) }
     }
 }

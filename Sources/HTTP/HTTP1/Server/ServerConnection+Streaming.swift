@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Determinism
+import TextForms
 
 /// Request bodies that the driver gets in pieces while they arrive.
 ///

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Determinism
+import TextForms
 
 /// The server's side of one HTTP/1.1 connection (RFC 9112), without its socket.
 ///
@@ -103,7 +104,7 @@ package struct ServerConnection: ~Copyable, Sendable {
     // MARK: Input
 
     package mutating func receive(
-        _ bytes: UnsafeRawBufferPointer,
+        _ bytes: borrowing Span<UInt8>,
         at now: Instant
     ) -> ServerEffect {
         guard phase != .closing, phase != .closed, !bytes.isEmpty else { return .wait }
@@ -118,8 +119,8 @@ package struct ServerConnection: ~Copyable, Sendable {
         }
         // Most heads come whole, and are read where they lie.
         do throws(HTTPFault) {
-            let found = try parseHead(bytes.assumingMemoryBound(to: UInt8.self).span, at: now)
-            let rest = UnsafeRawBufferPointer(rebasing: bytes[(found?.byteCount ?? 0)...])
+            let found = try parseHead(bytes, at: now)
+            let rest: Span<UInt8> = bytes.extracting(droppingFirst: found?.byteCount ?? 0)
             if !rest.isEmpty { input.append(contentsOf: rest) }
             return found.map { begin($0.head, at: now) } ?? .wait
         } catch {
@@ -131,7 +132,7 @@ package struct ServerConnection: ~Copyable, Sendable {
     ///
     /// The result is that of `receive(_:at:)`. `head` must have been parsed under the same limits.
     package mutating func receive(
-        _ bytes: UnsafeRawBufferPointer,
+        _ bytes: borrowing Span<UInt8>,
         beginningWith head: RequestHead,
         lending buffers: inout ConnectionBuffers,
         at now: Instant
@@ -142,9 +143,7 @@ package struct ServerConnection: ~Copyable, Sendable {
             consumed = 0
             input.removeAll(keepingCapacity: true)
         }
-        if bytes.count > count {
-            input.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[count...]))
-        }
+        if bytes.count > count { input.append(contentsOf: bytes.extracting(count...)) }
         lastProgress = now
         return begin(head, at: now)
     }
@@ -279,24 +278,17 @@ package struct ServerConnection: ~Copyable, Sendable {
     package var ownUnsentCount: Int { max(0, output.count - written) }
 
     /// Calls `body` with the unsent bytes in two parts; each may be empty.
-    package func withUnsent(_ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void) {
+    package func withUnsent(_ body: (borrowing Span<UInt8>, borrowing Span<UInt8>) -> Void) {
         let ofOutput = min(written, output.count)
         let ofTail = written - ofOutput
-        output.withUnsafeBytes { output in
-            tail.withUnsafeBytes { tail in
-                body(
-                    UnsafeRawBufferPointer(rebasing: output[ofOutput...]),
-                    UnsafeRawBufferPointer(rebasing: tail[ofTail...])
-                )
-            }
-        }
+        body(output.span.extracting(ofOutput...), tail.span.extracting(ofTail...))
     }
 
     /// Writes with `write`, which gets the two parts of `withUnsent` and returns how many bytes the
     /// socket has taken, or `nil` if the socket is broken.
     package mutating func write(
         at now: Instant,
-        _ write: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Int?
+        _ write: (borrowing Span<UInt8>, borrowing Span<UInt8>) -> Int?
     ) -> WriteOutcome {
         let count = unsentCount
         guard count > 0 else { return .nothing }

@@ -4,6 +4,7 @@ import Determinism
 import HTTP1
 import HTTP2
 import Reactor
+import TextForms
 
 /// One request on a connection with HTTP/2, for the same handler as a request of HTTP/1.1.
 ///

@@ -170,7 +170,7 @@ struct RecentHeads {
     private static let largest = 1024
 
     /// The request whose head is at the start of `bytes`, if it was admitted under the same rules.
-    func first(of bytes: UnsafeRawBufferPointer, admissionVersion: UInt64) -> RoutedRequest? {
+    func first(of bytes: borrowing Span<UInt8>, admissionVersion: UInt64) -> RoutedRequest? {
         entries.first {
             $0.admissionVersion == admissionVersion && $0.dispatch.head.begins(bytes)
         }?.dispatch

@@ -100,7 +100,7 @@ final class ServerLoop {
     }
 
     /// The request whose head is at the start of `bytes`, if it is among the recent ones.
-    func recentHead(of bytes: UnsafeRawBufferPointer) -> RoutedRequest? {
+    func recentHead(of bytes: borrowing Span<UInt8>) -> RoutedRequest? {
         sole == nil ? recentHeads.first(of: bytes, admissionVersion: admissionVersion()) : nil
     }
 

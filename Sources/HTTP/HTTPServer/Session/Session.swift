@@ -131,7 +131,9 @@ final class Session: ServedConnection, DeadlineHandler {
                 case .bytes(0): return receiveEnd()
                 case .bytes(let count):
                     server.requestCounter.received(count)
-                    receive(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
+                    let bytes = UnsafeRawBufferPointer(rebasing: buffer[..<count])
+                        .assumingMemoryBound(to: UInt8.self)
+                    receive(bytes.span)
                 }
             }
         } catch {
@@ -148,7 +150,7 @@ final class Session: ServedConnection, DeadlineHandler {
         pump(connection.receiveEnd(at: now))
     }
 
-    private func receive(_ bytes: UnsafeRawBufferPointer) {
+    private func receive(_ bytes: borrowing Span<UInt8>) {
         // A head that was admitted for one certificate may be refused to another.
         guard socket.certificate == nil, let known = server.recentHead(of: bytes) else {
             connection.borrow(from: &server.buffers)
@@ -189,8 +191,10 @@ final class Session: ServedConnection, DeadlineHandler {
     }
 
     /// - Returns: the number of written bytes; `nil` if the socket is broken.
-    private func write(_ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer) -> Int? {
-        let count: Int? = socket.write(first, second)
+    private func write(_ first: borrowing Span<UInt8>, _ second: borrowing Span<UInt8>) -> Int? {
+        let count: Int? = first.withUnsafeBytes { first in
+            second.withUnsafeBytes { socket.write(first, $0) }
+        }
         server.requestCounter.sent(count ?? 0)
         return count
     }

@@ -8,6 +8,7 @@ import HTTPClient
 import Reactor
 import Synchronization
 import TLS
+import TextForms
 
 /// Fetches small documents from other servers, on a thread that serves no visitor.
 final class WebClient: Sendable {

@@ -4,6 +4,7 @@ import DequeModule
 import HTTP1
 import HTTPServer
 import Reactor
+import TextForms
 
 /// Stands between a visitor and a request, and compresses the application's response.
 final class GzipResponse: ClientListener, ClientWrapper {

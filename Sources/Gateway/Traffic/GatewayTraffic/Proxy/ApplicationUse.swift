@@ -6,6 +6,7 @@ import HTTPClient
 import Memberlist
 import Reactor
 import ServiceRouting
+import TextForms
 
 /// The part of an `Exchange` for an attempt at an application on this host.
 ///

@@ -204,21 +204,19 @@ struct SiteTable: Sendable {
         buckets = Array(repeating: [], count: 2 * sites.count + 1)
         for (host, site) in sites {
             let entry = Entry(host: host, bytes: Array(host.utf8), site: site)
-            buckets[entry.bytes.withUnsafeBufferPointer(bucket)].append(entry)
+            buckets[bucket(of: entry.bytes.span)].append(entry)
         }
     }
 
-    private func bucket(of host: HeaderFields.Bytes) -> Int {
+    private func bucket(of host: borrowing Span<UInt8>) -> Int {
         var hash = FNVHash()
         hash.add(host)
         return Int(hash.value % UInt64(buckets.count))
     }
 
-    private func find(_ host: HeaderFields.Bytes) -> (host: String, site: Site)? {
-        for entry in buckets[bucket(of: host)] where entry.bytes.count == host.count {
-            var index: Int = 0
-            while index < host.count, entry.bytes[index] == host[index] { index += 1 }
-            if index == host.count { return (entry.host, entry.site) }
+    private func find(_ host: borrowing Span<UInt8>) -> (host: String, site: Site)? {
+        for entry in buckets[bucket(of: host)] where host.equals(entry.bytes.span) {
+            return (entry.host, entry.site)
         }
         return nil
     }
@@ -238,12 +236,12 @@ struct SiteTable: Sendable {
     }
 
     func site(at authority: String) -> (host: String, site: Site)? {
-        var host: String = Self.host(of: authority)
-        if let found = host.withUTF8(find) { return found }
+        let host: String = Self.host(of: authority)
+        if let found = host.withBytes(find) { return found }
         guard let dot = host.utf8.firstIndex(of: UInt8(ascii: ".")), dot != host.startIndex
         else { return nil }
-        var wildcard: String = "*" + host[dot...]
-        return wildcard.withUTF8(find).map { (host, $0.site) }
+        let wildcard: String = "*" + host[dot...]
+        return wildcard.withBytes(find).map { (host, $0.site) }
     }
 
     static func host(of authority: String) -> String {

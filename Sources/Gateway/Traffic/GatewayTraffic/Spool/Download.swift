@@ -5,6 +5,7 @@ import GatewayRequests
 import HTTP1
 import HTTPServer
 import Reactor
+import TextForms
 
 /// Follows the content of a response to its client, and leads it through a `Spool` if that is slow.
 struct Download {

@@ -7,6 +7,7 @@ import Memberlist
 import Messaging
 import Reactor
 import ServiceRouting
+import TextForms
 
 /// The `Client` of a request that comes in a member's call; it makes frames of the response.
 ///

@@ -18,11 +18,9 @@ package struct RequestSummary: Sendable {
 
 /// Writes the decoded fields of a header block of HTTP/2 straight into a request's head.
 ///
-/// Each becomes a line that passes the checks of HTTP/1.1. So no field can mean one thing here and
-/// another to an application.
-package struct FieldBlock {
-    package typealias Bytes = UnsafeBufferPointer<UInt8>
-
+/// Each passes the checks of HTTP/1.1, so no field can mean one thing here and another to an
+/// application. The rules of pseudo-fields and cookies come on top (RFC 9113 §8.2, §8.3).
+package struct HeadBuilder {
     package enum Failure: Error, Equatable {
         /// The stream is reset (RFC 9113 §8.1.1).
         case malformed
@@ -52,19 +50,18 @@ package struct FieldBlock {
     package mutating func reset() {
         var spare: [UInt8] = exchange(&cookies, with: [])
         spare.removeAll(keepingCapacity: spare.capacity <= 1_024)
-        self = FieldBlock(within: limits)
+        self = HeadBuilder(within: limits)
         cookies = spare
     }
 
     /// Adds a field; returns false if the block is too far beyond the limits for a response.
     ///
     /// One byte can stand for a field of 4 KiB, so the limits must hold before the block has ended.
-    package mutating func add(_ name: Bytes, _ value: Bytes)
-        -> Bool
+    package mutating func add(_ name: borrowing Span<UInt8>, _ value: borrowing Span<UInt8>) -> Bool
     {
         @inline(__always)
-        func isCalled(_ text: StaticString) -> Bool { name.span.holds(text, at: name.indices) }
-        let isPseudo: Bool = name.first == UInt8(ascii: ":")
+        func isCalled(_ text: StaticString) -> Bool { name.holds(text, at: name.indices) }
+        let isPseudo: Bool = !name.isEmpty && name[0] == ASCII.colon
         let isCookie: Bool = isCalled("cookie")
         let continuesLine: Bool = isCookie && !cookies.isEmpty
         size += (continuesLine ? 2 : name.count) + value.count
@@ -85,7 +82,7 @@ package struct FieldBlock {
             path = fields.store(value)
         } else if isCalled(":method") {
             method = fields.store(value)
-        } else if !isCalled(":scheme") || !Self.isWebScheme(value.span) {
+        } else if !isCalled(":scheme") || !Self.isWebScheme(value) {
             fail(.malformed)
         }
         return true
@@ -99,11 +96,9 @@ package struct FieldBlock {
     }
 
     /// A request must not be routed by one host, and reach the application with another.
-    private mutating func add(authority value: Bytes) {
+    private mutating func add(authority value: borrowing Span<UInt8>) {
         if let authority {
-            let isSame: Bool = fields.storage[authority].elementsEqual(value) {
-                ASCII.lowercased($0) == ASCII.lowercased($1)
-            }
+            let isSame: Bool = fields.storage.span.extracting(authority).equalsIgnoringCase(value)
             return isSame ? () : fail(.malformed)
         }
         add("host", value)
@@ -111,69 +106,51 @@ package struct FieldBlock {
     }
 
     /// libnghttp2 refuses malformed fields too; the text of the head must not depend on that.
-    private mutating func add(line name: Bytes, _ value: Bytes) {
+    private mutating func add(line name: borrowing Span<UInt8>, _ value: borrowing Span<UInt8>) {
         do throws(HTTPFault) {
-            let isField: Bool = try fields.edit(bytes: name.count &+ value.count &+ 4, fields: 1) {
-                editor throws(HTTPFault) in
-                let line: Range<Int> = editor.write(line: name, value)
-                return try section.add(line, nameLength: name.count, by: &editor, limits)
-            }
-            if !isField { fail(.malformed) }
+            if try !section.add(name, value, to: &fields, limits) { fail(.malformed) }
         } catch {
             fault = fault ?? error
         }
     }
 
-    private mutating func add(_ name: StaticString, _ value: Bytes) {
-        add(line: Bytes(start: name.utf8Start, count: name.utf8CodeUnitCount), value)
+    private mutating func add(_ name: StaticString, _ value: borrowing Span<UInt8>) {
+        name.withBytes { add(line: $0, value) }
     }
 
     /// Makes the head, once; a request has a body unless its stream has ended with this block.
     package mutating func head(hasBody: Bool) throws(Failure) -> RequestHead {
         if let failure { throw failure }
         // RFC 9113 §8.2.3
-        if case let all = cookies, !all.isEmpty {
-            all.withUnsafeBufferPointer { add("cookie", $0) }
-        }
+        if case let all = cookies, !all.isEmpty { add("cookie", all.span) }
         if hasBody, section.facts.framing.length == nil {
-            ("chunked" as StaticString).withUTF8Buffer { add("transfer-encoding", $0) }
+            ("chunked" as StaticString).withBytes { add("transfer-encoding", $0) }
         }
-        let written: Range<Int> = writeRequestLine()
-        let (line, length): (RequestLine, BodyLength) = try check(written)
+        let line: RequestLine = try check()
+        let length: BodyLength
+        do throws(HTTPFault) {
+            if let fault { throw fault }
+            length = try section.facts.bodyLength(.http11)
+        } catch {
+            throw .refused(error)
+        }
         (method, path, authority) = (0..<0, 0..<0, nil)
         let whole: HeaderFields = exchange(&fields, with: HeaderFields())
         return RequestHead(whole, line: line, facts: section.facts, length: length)
     }
 
-    private func check(_ line: Range<Int>) throws(Failure) -> (RequestLine, BodyLength) {
+    private func check() throws(Failure) -> RequestLine {
         let text: Span<UInt8> = fields.storage.span
-        guard case .none = failure, text.isFieldValue(line) else { throw .malformed }
+        guard case .none = failure, text.isFieldValue(method), text.isFieldValue(path) else {
+            throw .malformed
+        }
         guard !text.holds("CONNECT", at: method) else {
             throw .refused(.badRequest(.authorityForm))
         }
         let isPath: Bool = !path.isEmpty && text[path.lowerBound] == UInt8(ascii: "/")
         guard authority != nil, isPath || text.holds("*", at: path) else { throw .malformed }
-        do throws(HTTPFault) {
-            guard line.count <= limits.firstLineBytes else {
-                throw .uriTooLong(limit: limits.firstLineBytes)
-            }
-            let parsed = try RequestLine(text, line, limits)
-            if let fault { throw fault }
-            return (parsed, try section.facts.bodyLength(parsed.version))
-        } catch {
+        do throws(HTTPFault) { return try RequestLine(text, method: method, path, limits) } catch {
             throw .refused(error)
-        }
-    }
-
-    private mutating func writeRequestLine() -> Range<Int> {
-        fields.edit(bytes: method.count + path.count + 10, fields: 0) { [method, path] editor in
-            let earlier: Bytes = editor.text
-            return editor.write { line in
-                line.put(earlier.span, method)
-                line.put(" ")
-                line.put(earlier.span, path)
-                line.put(" HTTP/1.1")
-            }
         }
     }
 

@@ -3,7 +3,7 @@
 import HTTP1
 
 /// The decoded fields of a stream of HTTP/2: names and values in turn, with a zero byte between.
-enum FieldBlockProperties {
+enum HeadBuilderProperties {
     /// Throws what does not hold for this input.
     static func check(_ input: UnsafeRawBufferPointer) throws(BrokenProperty) {
         let parts: [[UInt8]] = input.split(separator: 0, omittingEmptySubsequences: false).map(
@@ -14,12 +14,9 @@ enum FieldBlockProperties {
         }
         var limits = HTTPLimits()
         (limits.fields, limits.fieldBytes, limits.requestLineBytes) = (8, 200, 100)
-        var block = FieldBlock(within: HeadLimits(limits))
+        var block = HeadBuilder(within: HeadLimits(limits))
         for field in fields {
-            let goesOn: Bool = field.name.withUnsafeBufferPointer { name in
-                field.value.withUnsafeBufferPointer { block.add(name, $0) }
-            }
-            guard goesOn else { return }
+            guard block.add(field.name.span, field.value.span) else { return }
         }
         try hold(
             block.trailers?.count ?? 0 <= fields.count,
