@@ -10,7 +10,7 @@ package struct HTTPLimits: Equatable, Sendable {
     package var requestLineBytes = 8 * 1024
     /// Whether a target may have any visible byte but `#`, and not only what RFC 3986 allows.
     ///
-    /// Browsers send `/photo[1].jpg?q=100%`. `RequestHead.hasLooseTarget` marks such a request.
+    /// Browsers send `/photo[1].jpg?q=100%`. `Head.hasLooseTarget` marks such a request.
     package var allowsLooseTargets: Bool = false
     /// Whether flaws pass that leave no doubt about where a message ends; only for responses.
     ///

@@ -199,7 +199,7 @@ final class FrameObserver {
         takeTurns(id, in: session)
         if frame.has(NGHTTP2_FLAG_PRIORITY) { ignoreDependencies(of: id, in: session) }
         do throws(HeadBuilder.Failure) {
-            let head: RequestHead = try block.head(hasBody: hasBody)
+            let head: Head = try block.head(hasBody: hasBody)
             listener?.receive(head, hasBody: hasBody, on: id)
         } catch {
             guard case .refused(let fault) = error else { return refuse(id, in: session) }

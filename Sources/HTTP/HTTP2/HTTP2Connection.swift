@@ -224,7 +224,7 @@ package protocol HTTP2Listener: AnyObject {
     typealias StreamID = HTTP2Connection.StreamID
 
     /// `hasBody` says that trailers follow, though perhaps without content.
-    func receive(_ head: RequestHead, hasBody: Bool, on id: StreamID)
+    func receive(_ head: Head, hasBody: Bool, on id: StreamID)
     /// The request needs the response that it would get over HTTP/1.1.
     func receive(_ fault: HTTPFault, in request: RequestSummary, on id: StreamID)
     /// Takes a piece of a request's body, whose window stays used until `consume`.

@@ -39,7 +39,7 @@ struct Pairs {
                     digits.put(digitsOf: UInt64(clamping: length))
                 }
                 let length = Bytes(rebasing: digits.written[status.count...])
-                make(response.head.fields.count + 4) { pairs in
+                make(response.fields.count + 4) { pairs in
                     pairs.add(":status", status)
                     response.forEachFieldOfHTTP2 { pairs.add($0, $1) }
                     // Each ID would push fields that recur out of HPACK's table.

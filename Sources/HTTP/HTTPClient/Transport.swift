@@ -36,12 +36,12 @@ package protocol UpstreamListener: AnyObject {
     /// The socket has taken this many more bytes of the request's body, or the upstream wants none.
     func upstreamTook(_ count: Int)
     /// Takes an interim response, such as 100 or 103.
-    func upstreamSent(interim head: ResponseHead)
+    func upstreamSent(interim head: Head)
     /// Takes the final head; `body` is `nil` if the body ends with the connection.
     ///
     /// After 101, which only a request with `Upgrade` gets, the bodies of both sides are the bytes
     /// of another protocol.
-    func upstreamSent(_ head: ResponseHead, body: BodyLength?)
+    func upstreamSent(_ head: Head, body: BodyLength?)
     /// Takes the next piece of the body, which `Transport.consume` makes room for again.
     func upstreamSent(_ content: borrowing Span<UInt8>)
     /// This many bytes of the body have gone to `responseSocket`.

@@ -130,7 +130,7 @@ package enum UpstreamAddressError: Error, Equatable, Sendable {
 
 /// Why a request to an upstream failed.
 package enum UpstreamError: Error, Hashable, Sendable {
-    /// `RequestHead.isValid` is false.
+    /// `Head.isValid` is false.
     case invalidRequest
     /// Too many requests wait for a connection, or this one has waited too long.
     case overloaded

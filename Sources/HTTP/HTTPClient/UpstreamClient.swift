@@ -28,7 +28,7 @@ package final class UpstreamClient: Sendable {
     ///
     /// The request must have a `Host`. The listener is not called from within this call.
     package func begin(
-        _ request: RequestHead,
+        _ request: Head,
         on loop: EventLoop,
         for listener: any UpstreamListener
     )
@@ -41,7 +41,7 @@ package final class UpstreamClient: Sendable {
     /// Sends a request from any thread, with the upstream's `Host` if it has none.
     @discardableResult
     package func request(
-        _ request: RequestHead,
+        _ request: Head,
         for listener: any RemoteListener
     ) -> UpstreamRequest {
         start(.proxy, listener, request)
@@ -60,7 +60,7 @@ package final class UpstreamClient: Sendable {
         _ completion: @escaping @Sendable (UpstreamCheck) -> Void
     ) -> UpstreamRequest {
         let listener = CheckListener(onlyConnects: path == nil, report: completion)
-        var request = RequestHead(.get, path ?? "/", fields: ["User-Agent": "pingd-check"])
+        var request = Head(.get, path ?? "/", fields: ["User-Agent": "pingd-check"])
         if let host { request.add(.host, host) }
         return start(path == nil ? .connectionCheck : .check, listener, request)
     }
@@ -75,19 +75,19 @@ package final class UpstreamClient: Sendable {
         return start(
             isHidden ? .hiddenTCPCheck : .tcpCheck,
             listener,
-            RequestHead(.get, "/", fields: [:])
+            Head(.get, "/", fields: [:])
         )
     }
 
     private func start(
         _ purpose: RequestPurpose,
         _ listener: any RemoteListener,
-        _ head: RequestHead
+        _ head: Head
     ) -> UpstreamRequest {
         let id: UInt64 = Self.lastRequest.add(1, ordering: .relaxed).newValue
         let accepted = remote.post { [shared] loop in
             guard let pool = shared.pool(on: loop) else { return listener.upstreamFailed(.stopped) }
-            var request: RequestHead = head
+            var request: Head = head
             if !request.fields.contains(.host) {
                 request.add(.host, shared.settings.address.authority)
             }
@@ -141,7 +141,7 @@ private struct CheckListener: RemoteListener {
     let onlyConnects: Bool
     let report: @Sendable (UpstreamCheck) -> Void
 
-    func upstreamSent(_ head: ResponseHead, body: BodyLength?) { report(.responded(head.status)) }
+    func upstreamSent(_ head: Head, body: BodyLength?) { report(.responded(head.status)) }
     func upstreamEnded(trailers: HeaderFields) { if onlyConnects { report(.connected) } }
     func upstreamFailed(_ error: UpstreamError) { report(.failed(error)) }
 }

@@ -13,7 +13,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         /// `nil` between requests.
         var listener: (any UpstreamListener)?
         /// `nil` unless it may be sent again, or is a step of a login.
-        var request: RequestHead?
+        var request: Head?
         var mayRetry: Bool = false
         var isLogin: Bool = false
         /// Whether the head of the final response has come.
@@ -68,7 +68,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     // MARK: The request
 
     /// Sends `request`; the connection must be idle.
-    func begin(_ request: RequestHead, _ listener: any UpstreamListener, isRetried: Bool) {
+    func begin(_ request: Head, _ listener: any UpstreamListener, isRetried: Bool) {
         current.listener = listener
         scheduleEndOfTurn()
         guard purpose == .proxy || purpose == .check else { return }
@@ -235,7 +235,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         machine.receive(bytes.span, at: now, head: { deliver($0, $1) }, content: { deliver($0) })
     }
 
-    private func deliver(_ head: ResponseHead, _ body: BodyLength?) {
+    private func deliver(_ head: Head, _ body: BodyLength?) {
         guard !head.status.isInterim else {
             return listenerWithNews()?.upstreamSent(interim: head) ?? ()
         }

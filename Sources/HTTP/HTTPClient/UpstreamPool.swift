@@ -48,7 +48,7 @@ final class UpstreamPool {
 
     /// `request` must have a `Host`.
     func start(
-        _ request: RequestHead,
+        _ request: Head,
         for purpose: RequestPurpose,
         _ listener: any UpstreamListener
     ) -> any Transport {
@@ -89,7 +89,7 @@ final class UpstreamPool {
     }
 
     /// Sends a request again over a new connection: the upstream may have closed the idle ones too.
-    func retry(_ request: RequestHead, _ listener: any UpstreamListener) {
+    func retry(_ request: Head, _ listener: any UpstreamListener) {
         let waiter = WaitingRequest(request, for: .proxy, listener, at: self, isRetried: true)
         waiter.isKnown = true
         listener.moved(to: waiter)
@@ -107,7 +107,7 @@ final class UpstreamPool {
 
     /// Only a request with credentials continues a login: one connection of a proxy may carry the
     /// requests of many clients.
-    private func takeLogin(for request: RequestHead) -> UpstreamConnection? {
+    private func takeLogin(for request: Head) -> UpstreamConnection? {
         guard request.fields.logsInConnection, let owner = request.loginOwner else { return nil }
         return logins.removeValue(forKey: owner)
     }

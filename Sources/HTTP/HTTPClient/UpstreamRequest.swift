@@ -37,8 +37,8 @@ package struct UpstreamRequest: Sendable {
 /// The calls are those of `UpstreamListener`.
 package protocol RemoteListener: Sendable {
     func upstreamTook(_ count: Int)
-    func upstreamSent(interim head: ResponseHead)
-    func upstreamSent(_ head: ResponseHead, body: BodyLength?)
+    func upstreamSent(interim head: Head)
+    func upstreamSent(_ head: Head, body: BodyLength?)
     /// Call `UpstreamRequest.consume(_:)` when the content is processed.
     func upstreamSent(_ content: borrowing Span<UInt8>)
     func upstreamEnded(trailers: HeaderFields)
@@ -47,8 +47,8 @@ package protocol RemoteListener: Sendable {
 
 extension RemoteListener {
     package func upstreamTook(_ count: Int) {}
-    package func upstreamSent(interim head: ResponseHead) {}
-    package func upstreamSent(_ head: ResponseHead, body: BodyLength?) {}
+    package func upstreamSent(interim head: Head) {}
+    package func upstreamSent(_ head: Head, body: BodyLength?) {}
     package func upstreamSent(_ content: borrowing Span<UInt8>) {}
 }
 
@@ -68,8 +68,8 @@ final class RemoteRequest: UpstreamListener {
 
     func moved(to transport: any Transport) { self.transport = transport }
     func upstreamTook(_ count: Int) { listener.upstreamTook(count) }
-    func upstreamSent(interim head: ResponseHead) { listener.upstreamSent(interim: head) }
-    func upstreamSent(_ head: ResponseHead, body: BodyLength?) {
+    func upstreamSent(interim head: Head) { listener.upstreamSent(interim: head) }
+    func upstreamSent(_ head: Head, body: BodyLength?) {
         listener.upstreamSent(head, body: body)
     }
     func upstreamSent(_ content: borrowing Span<UInt8>) { listener.upstreamSent(content) }

@@ -6,7 +6,7 @@ import Reactor
 
 /// A request that has found no idle connection; it is the `Transport` until it has one.
 final class WaitingRequest: Transport {
-    let request: RequestHead
+    let request: Head
     let purpose: RequestPurpose
     let start: Instant
     /// Whether a connection that the upstream had given up has carried the request before.
@@ -28,7 +28,7 @@ final class WaitingRequest: Transport {
     private(set) var held: Int = 0
 
     init(
-        _ request: RequestHead,
+        _ request: Head,
         for purpose: RequestPurpose,
         _ listener: any UpstreamListener,
         at pool: UpstreamPool,

@@ -265,7 +265,7 @@ import Testing
         try await Proxied.run { proxied in
             proxied.served.node.script.withLock { script in
                 script.call = { _, listener in
-                    let head = ProxyFrameWriter.response(ResponseHead(.ok, fields: [:]))!
+                    let head = ProxyFrameWriter.response(Head(.ok, fields: [:]))!
                     let content = ProxyFrameWriter.content(Array("half".utf8)[...])
                     listener(.reply(.ok, body: head + content, isStreamed: true))
                     listener(.ended(.forgotten))

@@ -238,7 +238,7 @@ import Testing
     @Test func `what the member says instead of an answer is judged`() async throws {
         try await Proxied.run { proxied in
             let served = proxied.served
-            let head = ProxyFrameWriter.response(ResponseHead(.ok, fields: [:], length: 5))!
+            let head = ProxyFrameWriter.response(Head(.ok, fields: [:], length: 5))!
             let replies: [(CallEvent, Int, String)] = [
                 (.reply(.unknownMethod, body: [], isStreamed: false), 404, "no-upstream"),
                 (.reply(.busy, body: [], isStreamed: false), 429, "overloaded"),

@@ -82,7 +82,7 @@ import Wire
         let request = try request(["Connection: Upgrade", "Upgrade: \(offer)"], from: "192.0.2.7")
         let head = try SiteView(PublicSettings(), isSecure: false).pass(request)
         #expect(head.fields["Upgrade"] == left && head.isUpgrade == (left != nil))
-        let unfiltered = RequestHead(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
+        let unfiltered = Head(.get, "/", fields: ["Upgrade": offer], isUpgrade: true)
         let admitted = try backend().admitted(unfiltered, from: "old")
         #expect(admitted.fields["Upgrade"] == left)
     }
@@ -93,7 +93,7 @@ import Wire
     {
         let fields: HeaderFields = chosen.map { ["Upgrade": $0] } ?? [:]
         let reply = try #require(
-            ProxyFrameWriter.response(ResponseHead(.switchingProtocols, fields: fields))
+            ProxyFrameWriter.response(Head(.switchingProtocols, fields: fields))
         )
         let node = ScriptedNode()
         node.script.withLock { script in
@@ -130,7 +130,7 @@ import Wire
             var fields: HeaderFields = Self.fields(Self.all)
             if isVisitor { fields.append("Host", "shop.test") }
             let admitted = try backend(paths: paths)
-                .admitted(RequestHead(.get, "/a", fields: fields), from: "old")
+                .admitted(Head(.get, "/a", fields: fields), from: "old")
             let ofPaths: [String] = isVisitor || !paths.isEmpty ? [] : Self.ofPaths
             #expect(passed(admitted.fields) == Self.ofProxies + ofPaths + Self.harmless)
         }
@@ -147,7 +147,7 @@ import Wire
         let owners: [String] = try (clients + clients).map { member, address, connection in
             var fields: HeaderFields = ["Authorization": "NTLM x", "X-Forwarded-For": address]
             if let connection { fields.append("Pingd-Login", connection) }
-            let head = RequestHead(.get, "/", fields: fields)
+            let head = Head(.get, "/", fields: fields)
             return try #require(try backend.admitted(head, from: member).loginOwner)
         }
         #expect(Set(owners).count == clients.count)
@@ -161,7 +161,7 @@ import Wire
             seen.update { $0 = trailers }
             try connection.send("HTTP/1.1 204 No Content\r\n\r\n")
         }
-        let head = RequestHead(.post, "/", fields: ["X-Auth-User": "ann"], length: .chunked)
+        let head = Head(.post, "/", fields: ["X-Auth-User": "ann"], length: .chunked)
         let forged: [String] = ["X-Auth-User", "Authorization", "Cookie", "Origin", "Pingd-Key"]
         let trailers = Self.fields(Self.ofProxies + Self.ofPaths + Self.ofNobody + forged + ["Sum"])
         let frames = try #require(ProxyFrameWriter.request(head)) + ProxyFrameWriter.end(trailers)
@@ -173,7 +173,7 @@ import Wire
 }
 
 extension ProxyBackend {
-    fileprivate func admitted(_ head: RequestHead, from caller: String) throws -> RequestHead {
+    fileprivate func admitted(_ head: Head, from caller: String) throws -> Head {
         try admit(head, from: caller).request
     }
 }

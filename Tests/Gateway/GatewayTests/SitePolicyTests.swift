@@ -66,7 +66,7 @@ import Testing
     @Test func `a live response is not spooled`() {
         func isWatched(_ type: String, _ length: Int?) -> Bool {
             var download = Download(
-                watching: ResponseHead(.ok, fields: ["Content-Type": type], length: length)
+                watching: Head(.ok, fields: ["Content-Type": type], length: length)
             )
             let content: [UInt8] = [1]
             _ = download?.spools(content.span)

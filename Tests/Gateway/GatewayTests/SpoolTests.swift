@@ -123,7 +123,7 @@ import Testing
         disk.perform { end.wait() }
         try eventually { disk.isHanging && disk.share == 0 }
         // Without a length, some applications would take a small body for an empty one.
-        let chunked = RequestHead(.post, "/", fields: [:], length: .chunked)
+        let chunked = Head(.post, "/", fields: [:], length: .chunked)
         #expect(HeldUpload.Budget(disk: disk).collects(chunked, [:]))
         end.signal()
         await settle(disk)

@@ -57,11 +57,11 @@ extension RemoteClient {
                 switch action {
                 case .want(let count): client.want(count)
                 case .begin(let head, let length):
-                    _ = client.begin(ResponseHead(head.status, fields: head.fields, length: length))
+                    _ = client.begin(Head(head.status, fields: head.fields, length: length))
                 case .write(let content): client.write(content.span)
                 case .end(let trailers): client.end(trailers: trailers)
                 case .upgrade(let head, let idle):
-                    client.upgrade(ResponseHead(head.status, fields: head.fields), idle: idle)
+                    client.upgrade(Head(head.status, fields: head.fields), idle: idle)
                 case .fail: client.fail()
                 }
             }

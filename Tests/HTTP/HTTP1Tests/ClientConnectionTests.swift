@@ -3,6 +3,7 @@
 import Determinism
 import TestSupport
 import Testing
+import TextForms
 
 @testable import HTTP1
 
@@ -10,18 +11,18 @@ import Testing
 @Suite(.scoped) struct ClientConnectionTests {
     private static let small = "HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\na"
 
-    private static func post(_ length: BodyLength) -> RequestHead {
-        RequestHead(.post, "/p?q=1", fields: ["Host": "a"], length: length)
+    private static func post(_ length: BodyLength) -> Head {
+        Head(.post, "/p?q=1", fields: ["Host": "a"], length: length)
     }
 
     @Test func `a request without a body is its head`() {
-        let request = RequestHead(.get, "/x", fields: ["Host": "a:1", "X-Y": "z\r\nEvil: 1"])
+        let request = Head(.get, "/x", fields: ["Host": "a:1", "X-Y": "z\r\nEvil: 1"])
         let exchange = ClientExchange(request)
         #expect(exchange.outputText == "GET /x HTTP/1.1\r\nHost: a:1\r\nX-Y: z  Evil: 1\r\n\r\n")
     }
 
     @Test func `what says how a message ends is the connection's to say`() {
-        let request = RequestHead(
+        let request = Head(
             .get,
             "/",
             fields: [
@@ -126,13 +127,13 @@ import Testing
     @Test func `what cannot stand in a request line makes no request`() {
         let methods = ["", "GET /", "G\r\nT", "CONNECT"]
         for method in methods {
-            #expect(!RequestHead(.other(method), "/", fields: [:]).isValid, "\(method)")
+            #expect(!Head(.other(method), "/", fields: [:]).isValid, "\(method)")
         }
         for target in ["", "/ x", "/\r\n", "/\u{7F}", "/\u{E4}"] {
-            #expect(!RequestHead(.get, target, fields: [:]).isValid, "\(target)")
+            #expect(!Head(.get, target, fields: [:]).isValid, "\(target)")
         }
-        #expect(!RequestHead(.post, "/", fields: [:], length: .bytes(-1)).isValid)
-        #expect(RequestHead(.other("PROPFIND"), "*", fields: [:]).isValid)
+        #expect(!Head(.post, "/", fields: [:], length: .bytes(-1)).isValid)
+        #expect(Head(.other("PROPFIND"), "*", fields: [:]).isValid)
     }
 
     @Test func `a response before the end of the request ends it, and the connection`() {
@@ -203,7 +204,7 @@ import Testing
 
     @Test func `the bytes of another protocol wait for a server that does not read`() {
         var exchange = ClientExchange(
-            RequestHead(.get, "/", fields: ["Host": "a", "Upgrade": "websocket"])
+            Head(.get, "/", fields: ["Host": "a", "Upgrade": "websocket"])
         )
         exchange.receive("HTTP/1.1 101 X\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
         exchange.connection.write(Array("abc".utf8), at: exchange.now)
@@ -263,7 +264,7 @@ import Testing
 
     @Test func `a head that is kept stays, and the next has nothing of the last`() {
         let connection = ClientConnection(limits: ClientLimits(), at: .origin)
-        var kept: [ResponseHead] = []
+        var kept: [Head] = []
         for (index, lines) in [["A: 1", "B: 22"], ["C: 3"], ["D: 4444", "E: 5"], [], ["F: 6"]]
             .enumerated()
         {

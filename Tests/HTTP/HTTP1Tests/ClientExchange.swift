@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import TextForms
 
 @testable import HTTP1
 
@@ -14,7 +15,7 @@ struct ClientExchange: ~Copyable {
     private(set) var output: [UInt8] = []
     private(set) var taken = 0
 
-    init(_ request: RequestHead?, limits: ClientLimits = ClientLimits()) {
+    init(_ request: Head?, limits: ClientLimits = ClientLimits()) {
         connection = ClientConnection(limits: limits, at: .origin)
         if let request { connection.send(request, at: now) }
         settle()
@@ -22,7 +23,7 @@ struct ClientExchange: ~Copyable {
 
     var outputText: String { String(decoding: output, as: UTF8.self) }
 
-    mutating func send(_ request: RequestHead) {
+    mutating func send(_ request: Head) {
         connection.send(request, at: now)
         settle()
     }

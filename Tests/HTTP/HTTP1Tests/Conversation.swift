@@ -2,6 +2,7 @@
 
 import Determinism
 import HTTP1
+import TextForms
 
 /// A connection whose driver responds to each request at once, with a record of all steps.
 struct Conversation: ~Copyable {
@@ -11,7 +12,7 @@ struct Conversation: ~Copyable {
     /// The steps of the connection, in the notation of the vectors.
     var events: [String] = []
     /// The first head.
-    var firstHead: RequestHead?
+    var firstHead: Head?
     /// The bytes of the responses.
     var output: [UInt8] = []
     /// Whether the client reads the responses.
@@ -33,7 +34,7 @@ struct Conversation: ~Copyable {
     }
 
     /// Receives bytes that begin with a known head.
-    mutating func receive(_ bytes: [UInt8], beginningWith head: RequestHead) {
+    mutating func receive(_ bytes: [UInt8], beginningWith head: Head) {
         let effect = connection.receive(bytes.span, beginningWith: head, lending: &buffers, at: now)
         drive(effect)
     }
@@ -92,7 +93,7 @@ struct Conversation: ~Copyable {
         }
     }
 
-    private mutating func record(_ head: RequestHead, _ body: [UInt8]) {
+    private mutating func record(_ head: Head, _ body: [UInt8]) {
         let query = head.query.map { "?\($0)" } ?? ""
         events.append("answer \(head.method) \(head.path)\(query)")
         for (name, value) in head.fields where (name, value) != ("Host", "a") {

@@ -47,7 +47,7 @@ import Testing
 
     @Test func `a head that is passed on leaves the received one as it was`() throws {
         let text = "GET /?a HTTP/1.1\r\nHost: b\r\nConnection: close\r\nVia: y\r\nX: z\r\n\r\n"
-        let received = try RequestHead.parse(Array(text.utf8), HTTPLimits())
+        let received = try Head.parse(Array(text.utf8), HTTPLimits())
         var passed = received.passedOn()
         passed.drop(.revealing)
         passed.add(.via, "own")
@@ -57,6 +57,6 @@ import Testing
         #expect(passed.loginOwner == "ann" && passed.timeout == .milliseconds(1_500))
         let sent = "GET /other?b HTTP/1.1\r\nHost: b\r\nX: z\r\nVia: own\r\n\r\n"
         #expect(ClientExchange(passed).outputText == sent)
-        #expect(try received == RequestHead.parse(Array(text.utf8), HTTPLimits()))
+        #expect(try received == Head.parse(Array(text.utf8), HTTPLimits()))
     }
 }

@@ -8,14 +8,14 @@ import Testing
 
 /// Heads that are repeated byte for byte.
 @Suite(.scoped) struct KnownHeadTests {
-    private func head(_ text: String) throws -> RequestHead {
+    private func head(_ text: String) throws -> Head {
         var conversation = Conversation()
         conversation.receive(text)
         let head = conversation.firstHead
         return try #require(head)
     }
 
-    private func begins(_ head: RequestHead, _ bytes: [UInt8]) -> Bool {
+    private func begins(_ head: Head, _ bytes: [UInt8]) -> Bool {
         head.begins(bytes.span)
     }
 

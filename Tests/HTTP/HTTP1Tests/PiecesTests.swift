@@ -244,7 +244,7 @@ import TextForms
     @Test func `the date of who made an answer stays`() {
         var one = Piecewise(Self.sized(1) + "a")
         let answer = ServerResponse(
-            ResponseHead(.ok, fields: ["Date": "Mon, 01 Jan 2024 00:00:00 GMT"]),
+            Head(.ok, fields: ["Date": "Mon, 01 Jan 2024 00:00:00 GMT"]),
             requestID: nil,
             date: Conversation.date
         )

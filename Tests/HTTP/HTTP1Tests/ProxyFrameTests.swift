@@ -8,13 +8,13 @@ import Testing
 
 /// Messages that one node relays to another.
 @Suite(.scoped) struct ProxyFrameTests {
-    private static let request = RequestHead(
+    private static let request = Head(
         .other("PURGE"),
         "/a%2Fb?c=%FF",
         fields: ["X-One": "1", "X-Two": "a\tb"],
         length: .bytes(5)
     )
-    private static let response = ResponseHead(.ok, fields: ["ETag": "\"x\""], length: nil)
+    private static let response = Head(.ok, fields: ["ETag": "\"x\""], length: nil)
 
     private static func read(
         _ pieces: [[UInt8]],
@@ -116,11 +116,11 @@ import Testing
 
     @Test func `what would begin another line, or no field, is refused`() throws {
         let heads = [
-            RequestHead(.get, "/", fields: ["X": "a\r\nEvil: 1"]),
-            RequestHead(.get, "/", fields: ["X Y": "a"]),
-            RequestHead(.get, "/a b", fields: [:]), RequestHead(.get, "x", fields: [:]),
-            RequestHead(.other("A B"), "/", fields: [:]),
-            RequestHead(.other("CONNECT"), "/", fields: [:]),
+            Head(.get, "/", fields: ["X": "a\r\nEvil: 1"]),
+            Head(.get, "/", fields: ["X Y": "a"]),
+            Head(.get, "/a b", fields: [:]), Head(.get, "x", fields: [:]),
+            Head(.other("A B"), "/", fields: [:]),
+            Head(.other("CONNECT"), "/", fields: [:]),
         ]
         for head in heads {
             #expect(fault(try #require(ProxyFrameWriter.request(head)), .request) == .invalid)
@@ -128,10 +128,10 @@ import Testing
     }
 
     @Test func `a head that cannot travel is not written`() {
-        var head = RequestHead(.get, "/", fields: [:])
+        var head = Head(.get, "/", fields: [:])
         for number in 0...512 { head.changeFields { $0.append("X-\(number)", "") } }
         #expect(ProxyFrameWriter.request(head) == nil)
-        head = RequestHead(.get, "/", fields: ["X": String(repeating: "x", count: 70_000)])
+        head = Head(.get, "/", fields: ["X": String(repeating: "x", count: 70_000)])
         #expect(ProxyFrameWriter.request(head) == nil)
         #expect(ProxyFrameWriter.end(head.fields) == ProxyFrameWriter.end())
     }
@@ -143,7 +143,7 @@ import Testing
             "Transfer-Encoding": "chunked", "Content-Length": "3", "Trailer": "X-Sum", "B": "2",
         ]
         func forwardable(_ fields: HeaderFields) -> HeaderFields {
-            RequestHead(.get, "/", fields: fields).passedOn().fields
+            Head(.get, "/", fields: fields).passedOn().fields
         }
         #expect(
             forwardable(fields) == ["A": "1", "Trailer": "X-Sum", "B": "2", "TE": "trailers"]

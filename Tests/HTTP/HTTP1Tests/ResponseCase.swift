@@ -27,9 +27,9 @@ struct ResponseCase: CustomStringConvertible, Sendable {
     }
 
     /// The request of all cases: HEAD if the name says so, or else GET.
-    var request: RequestHead {
+    var request: Head {
         let isHead = description.hasPrefix("HEAD")
-        return RequestHead(isHead ? .head : .get, "/", fields: ["Host": "a"])
+        return Head(isHead ? .head : .get, "/", fields: ["Host": "a"])
     }
 
     /// Name, response and events of each case.

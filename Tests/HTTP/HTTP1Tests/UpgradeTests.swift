@@ -97,7 +97,7 @@ import TextForms
 
     // MARK: The client's side
 
-    private static let asking = RequestHead(
+    private static let asking = Head(
         .get,
         "/chat",
         fields: ["Host": "a", "Upgrade": "echo"]
@@ -129,7 +129,7 @@ import TextForms
     }
 
     @Test func `a change of protocol that nobody asked for is refused`() {
-        var exchange = ClientExchange(RequestHead(.get, "/", fields: ["Host": "a"]))
+        var exchange = ClientExchange(Head(.get, "/", fields: ["Host": "a"]))
         exchange.receive(Self.accepted)
         #expect(exchange.record == ["malformed upgrade", "closed"])
     }
@@ -145,7 +145,7 @@ import TextForms
     }
 
     @Test func `a relayed request says that it asks for another protocol`() throws {
-        let head = RequestHead(
+        let head = Head(
             .get,
             "/chat",
             fields: ["Upgrade": "echo"],
@@ -161,7 +161,7 @@ import TextForms
     }
 
     @Test func `a relayed response is 101 only where that was asked for`() throws {
-        let head = ResponseHead(.switchingProtocols, fields: ["Upgrade": "echo"])
+        let head = Head(.switchingProtocols, fields: ["Upgrade": "echo"])
         let bytes =
             try #require(ProxyFrameWriter.response(head)) + ProxyFrameWriter.content([1, 2][...])
         var reader = ProxyFrameReader(.responseToUpgrade)

@@ -6,12 +6,13 @@ import HTTPClient
 import Synchronization
 import TestSupport
 import Testing
+import TextForms
 
 /// One call of a `RemoteListener`.
 enum UpstreamEvent: Equatable, Sendable {
     case taken(Int)
     case interim(HTTPStatus, HeaderFields)
-    case head(ResponseHead, body: BodyLength?)
+    case head(Head, body: BodyLength?)
     case body([UInt8])
     case end(trailers: HeaderFields)
     case failed(UpstreamError)
@@ -24,21 +25,21 @@ final class Asked: RemoteListener {
     private let consumes: Bool
 
     /// With `consumes`, the body is consumed at once.
-    init(_ client: UpstreamClient, _ request: RequestHead, consumes: Bool = true) {
+    init(_ client: UpstreamClient, _ request: Head, consumes: Bool = true) {
         self.consumes = consumes
         // Under the lock, so that no event is handled before `own` is set.
         own.withLock { own in own = client.request(request, for: self) }
     }
 
     convenience init(_ client: UpstreamClient, get target: String) {
-        self.init(client, RequestHead(.get, target, fields: [:]))
+        self.init(client, Head(.get, target, fields: [:]))
     }
 
     private func hear(_ event: UpstreamEvent) { events.withLock { $0.append(event) } }
 
     func upstreamTook(_ count: Int) { hear(.taken(count)) }
-    func upstreamSent(interim head: ResponseHead) { hear(.interim(head.status, head.fields)) }
-    func upstreamSent(_ head: ResponseHead, body: BodyLength?) { hear(.head(head, body: body)) }
+    func upstreamSent(interim head: Head) { hear(.interim(head.status, head.fields)) }
+    func upstreamSent(_ head: Head, body: BodyLength?) { hear(.head(head, body: body)) }
     func upstreamEnded(trailers: HeaderFields) { hear(.end(trailers: trailers)) }
     func upstreamFailed(_ error: UpstreamError) { hear(.failed(error)) }
 

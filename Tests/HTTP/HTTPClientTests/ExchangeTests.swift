@@ -29,7 +29,7 @@ import Testing
             let fields: HeaderFields = ["Content-Length": "2", "X-A": "b"]
             #expect(
                 asked.all == [
-                    .head(ResponseHead(.ok, fields: fields, length: 2), body: .bytes(2)),
+                    .head(Head(.ok, fields: fields, length: 2), body: .bytes(2)),
                     .body(Array("hi".utf8)),
                     .end(trailers: [:]),
                 ]
@@ -71,7 +71,7 @@ import Testing
             try peer.skipUntilClose()
         }
         try await withClient(of: server.url) { client in
-            let request = RequestHead(.post, "/", fields: [:], length: .chunked)
+            let request = Head(.post, "/", fields: [:], length: .chunked)
             let asked = Asked(client, request)
             let content = Pattern.bytes(400_000)
             try asked.exchange.write(Array(content[..<1]))
@@ -100,7 +100,7 @@ import Testing
             try peer.skipUntilClose()
         }
         try await withClient(of: server.url) { client in
-            let request = RequestHead(.put, "/", fields: [:], length: .bytes(total))
+            let request = Head(.put, "/", fields: [:], length: .bytes(total))
             let asked = Asked(client, request)
             let content = Pattern.bytes(total)
             for start in stride(from: 0, to: total, by: 60_000) {
@@ -128,7 +128,7 @@ import Testing
             try peer.send(content)
         }
         try await withClient(of: server.url) { client in
-            let request = RequestHead(.get, "/", fields: [:])
+            let request = Head(.get, "/", fields: [:])
             let asked = Asked(client, request, consumes: false)
             let window = UpstreamSettings(try UpstreamAddress(server.url)).window
             try eventually { asked.contentCount >= window }
@@ -159,7 +159,7 @@ import Testing
         }
         try await withClient(of: server.url) { client in
             let fields: HeaderFields = ["Expect": "100-continue"]
-            let request = RequestHead(.post, "/", fields: fields, length: .bytes(3))
+            let request = Head(.post, "/", fields: fields, length: .bytes(3))
             let asked = Asked(client, request)
             try eventually { asked.all == [.interim(HTTPStatus(100), [:])] }
             try asked.exchange.write(Array("abc".utf8))
@@ -182,7 +182,7 @@ import Testing
         }
         try await withClient(of: server.url) { client in
             for method in [HTTPMethod.head, .get, .head] {
-                let asked = Asked(client, RequestHead(method, "/", fields: [:]))
+                let asked = Asked(client, Head(method, "/", fields: [:]))
                 try await asked.ends()
                 #expect(asked.content.isEmpty)
             }

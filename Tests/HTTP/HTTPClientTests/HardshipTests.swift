@@ -45,7 +45,7 @@ import Testing
         }
         try await withClient(of: server.url) { client in
             try await Asked(client, get: "/1").ends()
-            let asked = Asked(client, RequestHead(.delete, "/", fields: [:], length: .none))
+            let asked = Asked(client, Head(.delete, "/", fields: [:], length: .none))
             try #require(isTaken.wait { $0 ? true : nil } != nil)
             server.stop()
             isStopped.update { $0 = true }
@@ -61,7 +61,7 @@ import Testing
         try await withClient(of: server.url) { client in
             try await Asked(client, get: "/1").ends()
             let length: BodyLength = method == .put ? .bytes(1) : .none
-            let asked = Asked(client, RequestHead(method, "/", fields: [:], length: length))
+            let asked = Asked(client, Head(method, "/", fields: [:], length: length))
             if method == .put { try asked.exchange.write([1]) }
             try await asked.ends(with: .closed)
             #expect(server.connections == 1)
@@ -165,7 +165,7 @@ import Testing
             try peer.skipUntilClose()
         }
         try await withClient(of: server.url) { client in
-            let request = RequestHead(.post, "/", fields: [:], length: .bytes(1 << 40))
+            let request = Head(.post, "/", fields: [:], length: .bytes(1 << 40))
             let asked = Asked(client, request)
             var written = 0
             while !asked.isOver {
@@ -283,7 +283,7 @@ import Testing
             try peer.socket.wait(for: POLLHUP)
         }
         try await withClient(of: server.url) { client in
-            let request = RequestHead(.post, "/", fields: [:], length: .chunked)
+            let request = Head(.post, "/", fields: [:], length: .chunked)
             let asked = Asked(client, request)
             // More than the sockets hold if the peer reads nothing.
             for _ in 0..<1_000 {

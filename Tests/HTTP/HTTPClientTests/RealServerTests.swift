@@ -50,7 +50,7 @@ import Testing
     private static func answers(_ server: String, _ target: String) async throws {
         try await withClient(of: server) { client in
             try await eventually("\(server) to answer") {
-                try await Asked(client, RequestHead(.head, target, fields: [:])).failure() == nil
+                try await Asked(client, Head(.head, target, fields: [:])).failure() == nil
             }
         }
     }
@@ -67,7 +67,7 @@ import Testing
             }
             // nginx closes each connection after five requests; no request is lost.
             for _ in 0..<30 {
-                let asked = Asked(client, RequestHead(.head, "/large", fields: [:]))
+                let asked = Asked(client, Head(.head, "/large", fields: [:]))
                 try await asked.ends()
                 #expect(asked.content.isEmpty)
             }
@@ -75,13 +75,13 @@ import Testing
             try await missing.ends()
             #expect(missing.status == 404)
             let range: HeaderFields = ["Range": "bytes=10-19"]
-            let part = Asked(client, RequestHead(.get, "/large", fields: range))
+            let part = Asked(client, Head(.get, "/large", fields: range))
             try await part.ends()
             #expect(part.status == 206)
             #expect(part.content == Array(Self.content[10..<20]))
             let tag = try #require(part.fields?["ETag"])
             let known: HeaderFields = ["If-None-Match": tag]
-            let same = Asked(client, RequestHead(.get, "/large", fields: known))
+            let same = Asked(client, Head(.get, "/large", fields: known))
             try await same.ends()
             #expect(same.status == 304)
         }
@@ -92,7 +92,7 @@ import Testing
         let server = try await Self.nginx()
         try await withClient(of: server) { client in
             let length = BodyLength.bytes(1 << 30)
-            let asked = Asked(client, RequestHead(.post, "/upload", fields: [:], length: length))
+            let asked = Asked(client, Head(.post, "/upload", fields: [:], length: length))
             try asked.exchange.write([UInt8](repeating: 1, count: 1_000))
             try await asked.ends()
             #expect(asked.status == 413)
@@ -123,7 +123,7 @@ import Testing
             let content = Array(Self.content[..<400_000])
             let chunked = Asked(
                 client,
-                RequestHead(
+                Head(
                     .post,
                     "/echo?length=-1",
                     fields: ["Trailer": "X-Sum"],
@@ -138,7 +138,7 @@ import Testing
             #expect(chunked.all.last == .end(trailers: ["X-Echo": "7"]))
 
             let fields: HeaderFields = ["Expect": "100-continue"]
-            let known = RequestHead(.put, "/echo?length=3", fields: fields, length: .bytes(3))
+            let known = Head(.put, "/echo?length=3", fields: fields, length: .bytes(3))
             let expecting = Asked(client, known)
             try eventually { !expecting.all.isEmpty }
             #expect(expecting.all.first == .interim(HTTPStatus(100), [:]))
@@ -151,7 +151,7 @@ import Testing
             #expect(hints.text == "after")
             let refused = Asked(
                 client,
-                RequestHead(.post, "/refuse", fields: fields, length: .bytes(9))
+                Head(.post, "/refuse", fields: fields, length: .bytes(9))
             )
             try await refused.ends()
             #expect(refused.status == 403)
@@ -184,7 +184,7 @@ import Testing
                 try await asked.ends()
                 #expect(asked.content == Self.content)
             }
-            let asked = Asked(client, RequestHead(.post, "/", fields: [:]))
+            let asked = Asked(client, Head(.post, "/", fields: [:]))
             try await asked.ends()
             #expect(asked.status == 501)
         }

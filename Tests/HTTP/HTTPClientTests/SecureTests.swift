@@ -58,7 +58,7 @@ import Testing
                 #expect(large.content == Self.large)
             }
             let body = Pattern.bytes(400_000)
-            let request = RequestHead(.post, "/echo", fields: [:], length: .bytes(body.count))
+            let request = Head(.post, "/echo", fields: [:], length: .bytes(body.count))
             let echo = Asked(client, request)
             try echo.exchange.write(body)
             try echo.exchange.finish()

@@ -7,7 +7,7 @@ import Testing
 
 /// Requests whose connection goes over to another protocol.
 @Suite(.scoped) struct UpgradeTests {
-    private static let request = RequestHead(.get, "/chat", fields: ["Upgrade": "echo"])
+    private static let request = Head(.get, "/chat", fields: ["Upgrade": "echo"])
 
     @Test func `an upstream reads the end of the client's bytes, and has its own read`()
         async throws

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import TextForms
 
 @testable import HTTP1
 
@@ -9,8 +10,8 @@ import Determinism
 struct HTTPDriver: ~Copyable {
     /// What the connection asked for, in order.
     enum Event: Equatable {
-        case decide(RequestHead)
-        case answer(RequestHead, body: [UInt8])
+        case decide(Head)
+        case answer(Head, body: [UInt8])
         case refuse(HTTPFault)
     }
 
@@ -123,7 +124,7 @@ struct HTTPDriver: ~Copyable {
 
     /// With everything that a handler might be made to say.
     private mutating func respond(
-        _ head: RequestHead,
+        _ head: Head,
         _ status: HTTPStatus,
         _ body: [UInt8]
     ) -> ServerEffect {

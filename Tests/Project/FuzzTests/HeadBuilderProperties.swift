@@ -30,7 +30,7 @@ enum HeadBuilderProperties {
     }
 
     private static func check(
-        _ head: RequestHead,
+        _ head: Head,
         of fields: [(name: [UInt8], value: [UInt8])],
         _ limits: HTTPLimits
     )

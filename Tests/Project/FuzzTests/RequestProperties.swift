@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import TextForms
 
 @testable import HTTP1
 
@@ -28,7 +29,7 @@ enum RequestProperties {
             fields.append(words[2], words[3])
         }
         let isChunked = choice & 1 == 1
-        let request = RequestHead(
+        let request = Head(
             HTTPMethod(words[0]),
             words[1],
             fields: fields,
@@ -40,7 +41,7 @@ enum RequestProperties {
     }
 
     private static func output(
-        of request: RequestHead,
+        of request: Head,
         _ body: [UInt8],
         _ cut: UInt8,
         trailers: HeaderFields
@@ -67,7 +68,7 @@ enum RequestProperties {
     /// A server reads the request, unless it has another opinion of the target.
     private static func checkReading(
         of output: [UInt8],
-        _ request: RequestHead,
+        _ request: Head,
         _ body: [UInt8]
     ) throws(BrokenProperty) {
         var server = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import TextForms
 
 @testable import HTTP1
 
@@ -12,7 +13,7 @@ import Determinism
 enum ResponseProperties {
     /// What came of a response, the pieces of its content joined.
     private struct Record: Equatable {
-        var heads: [ResponseHead] = []
+        var heads: [Head] = []
         var body: BodyLength?
         var content: [UInt8] = []
         var end: HeaderFields?
@@ -63,7 +64,7 @@ enum ResponseProperties {
     ) throws(BrokenProperty) -> Record {
         let connection = ClientConnection(limits: limits, at: .origin)
         let method: HTTPMethod = choice & 1 == 1 ? .head : .get
-        connection.send(RequestHead(method, "/", fields: ["Host": "a"]), at: .origin)
+        connection.send(Head(method, "/", fields: ["Host": "a"]), at: .origin)
         _ = connection.write(atMost: .max, at: .origin) { $0.count + $1.count }
         var record = Record()
         for piece in pieces {

@@ -24,13 +24,11 @@ enum TargetProperties {
         try checkQuery(text)
     }
 
-    private static func head(_ method: String, _ target: [UInt8]) -> RequestHead? {
+    private static func head(_ method: String, _ target: [UInt8]) -> Head? {
         let bytes = Array("\(method) ".utf8) + target + Array(" HTTP/1.1\r\nHost: a\r\n\r\n".utf8)
         var parser = HeadParser()
-        guard let progress = try? parser.advance(bytes.span, HeadLimits(HTTPLimits())),
-            case .complete(let head, let count) = progress, count == bytes.count
-        else { return nil }
-        return head
+        let found = try? parser.request(in: bytes.span, HeadLimits(HTTPLimits()))
+        return found?.byteCount == bytes.count ? found?.head : nil
     }
 
     private static func checkPath(

@@ -288,11 +288,11 @@ import Testing
     ///
     /// `ProxyFrameTests` show that what is written is read again.
     @Test func `the frames of the proxy have the bytes that were released`() throws {
-        let plain = RequestHead(.get, "/", fields: [:], length: .none)
+        let plain = Head(.get, "/", fields: [:], length: .none)
         var (waiting, upgrade) = (plain, plain)
         (waiting.length, waiting.expectsContinue) = (.bytes(258), true)
         (upgrade.length, upgrade.isUpgrade) = (.chunked, true)
-        let switched = ResponseHead(HTTPStatus(101), fields: ["Upgrade": "websocket"])
+        let switched = Head(HTTPStatus(101), fields: ["Upgrade": "websocket"])
         let refusals: [String: ProxyRefusal.Code] = [
             "no-upstream": .noUpstream, "not-allowed": .notAllowed, "unreachable": .unreachable,
             "timeout": .timeout, "broken-answer": .broken, "overloaded": .overloaded,

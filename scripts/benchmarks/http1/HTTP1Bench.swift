@@ -15,7 +15,7 @@ struct HTTP1Bench: ~Copyable {
     private let date = HTTPDate(secondsSince1970: 784_111_777)
     private var connection = ServerConnection(limits: SharedLimits(HTTPLimits()), at: .origin)
     private var buffers = ConnectionBuffers()
-    private var head: RequestHead?
+    private var head: Head?
     /// Kept so that nothing is optimised away.
     private(set) var bytesOut = 0
 

@@ -35,7 +35,7 @@ struct BackupRoute: Sendable {
         guard let journal else { throw .noJournal }
         guard request.method != .head else {
             // Without a copy its length is unknown, and so must not be sent (RFC 9110 §8.6).
-            return .attach(timeout: .seconds(5), HeadOnly(ResponseHead(.ok, fields: Self.fields)))
+            return .attach(timeout: .seconds(5), HeadOnly(Head(.ok, fields: Self.fields)))
         }
         let backup: JournalBackup?
         do throws(JournalError) {
@@ -52,9 +52,9 @@ struct BackupRoute: Sendable {
 
 /// Answers HEAD with a head that states no length.
 private final class HeadOnly: ClientListener {
-    private let head: ResponseHead
+    private let head: Head
 
-    init(_ head: ResponseHead) { self.head = head }
+    init(_ head: Head) { self.head = head }
 
     func begin(with client: any Client) { _ = client.begin(head) }
     func clientIsOverdue() {}
@@ -77,7 +77,7 @@ private final class BackupDownload: ClientListener, Sendable {
         backup.copy { [self] result in
             switch result {
             case .success(let bytes):
-                client.perform { _ = $0.begin(ResponseHead(.ok, fields: fields, length: bytes)) }
+                client.perform { _ = $0.begin(Head(.ok, fields: fields, length: bytes)) }
                 sendPiece()
             case .failure(let error):
                 client.perform { $0.respond(Problem.journal(error).response) }

@@ -33,7 +33,7 @@ package final class ClientConnection {
 
     private let limits: ClientLimits
     let reader: ResponseReader
-    /// `RequestHead.timeout` of the current request.
+    /// `Head.timeout` of the current request.
     private var timeout: Duration?
     private var phase = Phase.idle
     private var sending = Sending.done
@@ -64,7 +64,7 @@ package final class ClientConnection {
     package var isIdle: Bool { phase == .idle && !peerHasEnded }
 
     /// Sends the head of a valid request over an idle connection.
-    package func send(_ request: RequestHead, at now: Instant) {
+    package func send(_ request: Head, at now: Instant) {
         precondition(isIdle, "a connection that is busy")
         assert(request.isValid, "a request that cannot be sent")
         phase = .head
@@ -195,7 +195,7 @@ package final class ClientConnection {
     package func receive(
         _ bytes: borrowing Span<UInt8>,
         at now: Instant,
-        head takeHead: (ResponseHead, BodyLength?) -> Void,
+        head takeHead: (Head, BodyLength?) -> Void,
         content takeContent: (borrowing Span<UInt8>) -> Void
     ) {
         guard !bytes.isEmpty else { return }
@@ -203,7 +203,7 @@ package final class ClientConnection {
         // Without a request there is no response.
         if phase == .idle { phase = .closed }
         guard isBusy else { return }
-        func take(_ head: ResponseHead, _ body: BodyLength?) {
+        func take(_ head: Head, _ body: BodyLength?) {
             if head.status.isInterim { since = now } else { phase = .body }
             if head.status == .switchingProtocols { sending = .upgraded }
             takeHead(head, body)

@@ -17,7 +17,7 @@ package enum ConnectionLogin: Equatable, Sendable {
 
     package var owner: String? { if case .challenged(let owner, _) = self { owner } else { nil } }
 
-    package mutating func note(_ response: ResponseHead, to request: RequestHead) {
+    package mutating func note(_ response: Head, to request: Head) {
         guard self != .absent || request.fields.logsInConnection else { return }
         let steps: Int = if case .challenged(_, let steps) = self { steps + 1 } else { 1 }
         guard response.status == .unauthorized, response.fields.continuesLogin,

@@ -7,7 +7,7 @@ import TextForms
 /// The connection itself writes `Connection`, `Keep-Alive`, `Content-Length` and
 /// `Transfer-Encoding`. With `Upgrade`, the server may change the protocol. Two fields are for the
 /// connection alone, and reach no server: `timeout` and `loginOwner`.
-extension RequestHead {
+extension Head {
     /// Replaces `ClientLimits.headTime`, and raises `writeStall`.
     package var timeout: Duration? {
         fields[.pingdTimeout].flatMap { Int($0) }.flatMap { $0 > 0 ? .milliseconds($0) : nil }

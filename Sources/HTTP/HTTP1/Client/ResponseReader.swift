@@ -11,7 +11,7 @@ final class ResponseReader {
     private let limits: HTTPLimits
     private let headLimits: HeadLimits
     private let interimLimit: Int
-    private var parser = ResponseParser()
+    private var parser = HeadParser()
     private var decoder = BodyDecoder(.none)
     private(set) var unparsed: [UInt8] = []
     private var isToHead: Bool = false
@@ -34,7 +34,7 @@ final class ResponseReader {
     }
 
     /// Expects the response to `request`; the last one must have been complete, without surplus.
-    func expect(_ request: RequestHead) {
+    func expect(_ request: Head) {
         isToHead = request.method == .head
         upgradeOffer = request.fields[.upgrade].flatMap { UpgradeOffer($0) }
         (interimCount, framing) = (0, nil)
@@ -56,7 +56,7 @@ final class ResponseReader {
     func read(
         _ bytes: borrowing Span<UInt8>,
         at now: Instant,
-        head takeHead: (ResponseHead, BodyLength?) -> Void,
+        head takeHead: (Head, BodyLength?) -> Void,
         content takeContent: (borrowing Span<UInt8>) -> Void
     ) {
         guard fault == nil else { return }
@@ -75,15 +75,15 @@ final class ResponseReader {
     private func parse(
         _ bytes: borrowing Span<UInt8>,
         at now: Instant,
-        _ takeHead: (ResponseHead, BodyLength?) -> Void,
+        _ takeHead: (Head, BodyLength?) -> Void,
         _ takeContent: (borrowing Span<UInt8>) -> Void
     ) -> Int {
         var index: Int = 0
         do throws(ResponseFault) {
             while case .none = framing {
                 guard
-                    let (head, found, count) = try parser.advance(
-                        bytes.extracting(index...),
+                    let (head, found, count) = try parser.response(
+                        in: bytes.extracting(index...),
                         isToHead: isToHead,
                         headLimits
                     )
@@ -103,7 +103,7 @@ final class ResponseReader {
         return bytes.count
     }
 
-    private func begin(_ head: ResponseHead, _ found: ResponseFraming, at now: Instant)
+    private func begin(_ head: Head, _ found: ResponseFraming, at now: Instant)
         throws(ResponseFault)
     {
         if head.status.code >= 200 {

@@ -4,11 +4,11 @@ import TextForms
 
 /// An ordered list of fields, whose names are compared without case (RFC 9110 §5).
 ///
-/// One array holds all of it: the text, an `Entry` for each field, a `Summary`, and what a request
+/// One array holds all of it: the text, an `Entry` for each field, a `Summary`, and what a head
 /// says beside its fields. So a head takes one allocation, however many fields it has, and passes
 /// on as one reference. Only this file knows the layout:
 ///
-///     | text | room for text | entries | room for entries | summary | request |
+///     | text | room for text | entries | room for entries | summary | layout |
 ///
 /// The text has the names and values, possibly with other bytes between them. Strings are created
 /// on access.
@@ -192,12 +192,15 @@ package struct HeaderFields: Sendable {
             ? Summary() : storage.span.load(Summary.self, at: storage.count &- tailBytes)
     }
 
-    /// Belongs to the `RequestHead` of these fields.
-    @inline(__always) var request: RequestHead.Layout {
-        get { storage.span.load(RequestHead.Layout.self, at: storage.count &- requestBytes) }
+    /// Belongs to the `Head` of these fields.
+    @inline(__always) var layout: Head.Layout {
+        get {
+            storage.isEmpty
+                ? .blank : storage.span.load(Head.Layout.self, at: storage.count &- layoutBytes)
+        }
         set {
             reserve(0, fields: 0)
-            storage.store(newValue, at: storage.count &- requestBytes)
+            storage.store(newValue, at: storage.count &- layoutBytes)
         }
     }
 
@@ -297,7 +300,7 @@ package struct HeaderFields: Sendable {
             ? Array(Self.zeros.span.extracting(first: total)) : Array(repeating: 0, count: total)
         larger.store(next, at: total - tailBytes)
         if !storage.isEmpty {
-            larger.store(request, at: total - requestBytes)
+            larger.store(layout, at: total - layoutBytes)
             ShortText.edit(&larger, (0, next.entryStart), (next.entryStart, total)) {
                 first,
                 second,
@@ -312,5 +315,5 @@ package struct HeaderFields: Sendable {
 }
 
 private var entryBytes: Int { MemoryLayout<HeaderFields.Entry>.stride }
-private var requestBytes: Int { MemoryLayout<RequestHead.Layout>.stride }
-private var tailBytes: Int { MemoryLayout<HeaderFields.Summary>.stride &+ requestBytes }
+private var layoutBytes: Int { MemoryLayout<Head.Layout>.stride }
+private var tailBytes: Int { MemoryLayout<HeaderFields.Summary>.stride &+ layoutBytes }

@@ -5,13 +5,13 @@
 /// An application believes what comes from its own node. The client's node filters at every
 /// listener. The instance's node filters again, because the other may be an older pingd.
 /// `UpgradeOffer` guards the third way in, beside the head and the trailers.
-extension RequestHead {
+extension Head {
     /// The head as an intermediary passes it on, before the listener's filters.
     ///
     /// - `spare`: lends its buffer, so that none is allocated.
-    package func passedOn(in spare: consuming HeaderFields = HeaderFields()) -> RequestHead {
-        var head = RequestHead(like: self, fields.passedOn(in: spare))
-        if fields.contains(.te), fields.takesTrailers { head.add(.te, "trailers") }
+    package func passedOn(in spare: consuming HeaderFields = HeaderFields()) -> Head {
+        var head = Head(like: self, fields.passedOn(in: spare))
+        if fields.contains(.te), !isResponse, fields.takesTrailers { head.add(.te, "trailers") }
         return head
     }
 

@@ -119,7 +119,7 @@ package struct HeadBuilder {
     }
 
     /// Makes the head, once; a request has a body unless its stream has ended with this block.
-    package mutating func head(hasBody: Bool) throws(Failure) -> RequestHead {
+    package mutating func head(hasBody: Bool) throws(Failure) -> Head {
         if let failure { throw failure }
         // RFC 9113 §8.2.3
         if case let all = cookies, !all.isEmpty { add("cookie", all.span) }
@@ -136,7 +136,7 @@ package struct HeadBuilder {
         }
         (method, path, authority) = (0..<0, 0..<0, nil)
         let whole: HeaderFields = exchange(&fields, with: HeaderFields())
-        return RequestHead(whole, line: line, facts: section.facts, length: length)
+        return Head(whole, line: line, facts: section.facts, length: length)
     }
 
     private func check() throws(Failure) -> RequestLine {

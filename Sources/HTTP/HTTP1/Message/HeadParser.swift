@@ -2,57 +2,93 @@
 
 import TextForms
 
-/// Parses the head of one request while its bytes arrive.
+/// Parses the head of a request or of a response while its bytes arrive.
+///
+/// At each call, `bytes` must begin with the head.
 struct HeadParser: Equatable, Sendable {
     private var scanner = LineScanner()
-    private var line: RequestLine?
+    private var requestLine: RequestLine?
+    private var statusLine: StatusLine?
     private var section = FieldSection()
-    private var fields = HeaderFields()
+    private var fields: HeaderFields
     /// Whether the method is HEAD, as far as it has been parsed.
     private(set) var isHead: Bool = false
 
-    enum Progress {
-        case more
-        /// The head and its length in bytes.
-        case complete(RequestHead, Int)
-    }
+    /// - `spare`: lends its buffer to the head.
+    init(in spare: consuming HeaderFields = HeaderFields()) { fields = spare }
 
-    /// Continues to parse; `bytes` must begin with the head at each call.
-    mutating func advance(
-        _ bytes: borrowing Span<UInt8>,
-        _ limits: HeadLimits
-    ) throws(HTTPFault) -> Progress {
-        guard let line = try scanner.lineStart == 0 ? readFirstLine(bytes, limits) : line else {
-            return .more
-        }
-        isHead = line.method == .head
+    /// Continues with a request; returns its head and the head's length when it is complete.
+    mutating func request(in bytes: borrowing Span<UInt8>, _ limits: HeadLimits) throws(HTTPFault)
+        -> (head: Head, byteCount: Int)?
+    {
         // Most requests come whole, and alone.
-        if fields.isEmpty {
-            fields.reserve(min(bytes.count, 1_024), fields: FieldSection.usualCount)
+        let room: (bytes: Int, fields: Int) = (min(bytes.count, 1_024), FieldSection.usualCount)
+        let first: RequestLine? = try begin(bytes, room, limits).map { range throws(HTTPFault) in
+            try RequestLine(bytes, range, limits)
         }
+        guard let line = first ?? requestLine else { return nil }
+        isHead = line.method == .head
         guard try section.read(bytes, with: &scanner, into: &fields, limits) else {
-            self.line = line
-            return .more
+            requestLine = line
+            return nil
         }
         let length: BodyLength = try section.facts.bodyLength(line.version)
-        let head = RequestHead(
+        let head = Head(
             exchange(&fields, with: HeaderFields()),
             line: line,
             facts: section.facts,
             length: length,
             sentBytes: scanner.lineStart
         )
-        return .complete(head, scanner.lineStart)
+        return (head, scanner.lineStart)
     }
 
-    private mutating func readFirstLine(_ bytes: borrowing Span<UInt8>, _ limits: HeadLimits)
-        throws(HTTPFault) -> RequestLine?
+    /// Continues with a response, and after a head begins anew.
+    ///
+    /// The head's buffer serves the next one too, unless it is still in use then.
+    mutating func response(in bytes: borrowing Span<UInt8>, isToHead: Bool, _ limits: HeadLimits)
+        throws(ResponseFault) -> (head: Head, framing: ResponseFraming, byteCount: Int)?
     {
-        switch scanner.next(in: bytes, limit: max(0, limits.firstLineBytes)) {
+        let first: Range<Int>?
+        do throws(HTTPFault) { first = try begin(bytes, (480, 16), limits) } catch {
+            throw ResponseFault(error)
+        }
+        if let first { statusLine = try StatusLine(bytes, first) }
+        guard let line = statusLine else { return nil }
+        do throws(HTTPFault) {
+            guard try section.read(bytes, with: &scanner, into: &fields, limits) else { return nil }
+            defer { (scanner, statusLine, section) = (LineScanner(), nil, FieldSection()) }
+            let facts: FramingFacts = section.facts.framing
+            let hasLength: Bool = line.status.allowsContent || isToHead
+            let length: Int? =
+                line.status == .switchingProtocols ? nil : hasLength ? facts.length : 0
+            let framing = try ResponseFraming(line, facts, isToHead: isToHead)
+            let head = Head(line.status, fields: exchange(&fields, with: .init()), length: length)
+            // A stream would hold the buffer for long.
+            if length != nil, head.fields.isWorthKeeping { fields = head.fields }
+            return (head, framing, scanner.lineStart)
+        } catch {
+            throw ResponseFault(error)
+        }
+    }
+
+    /// Returns the first line if it has just arrived, and makes `room` for the fields.
+    @inline(__always)
+    private mutating func begin(
+        _ bytes: borrowing Span<UInt8>,
+        _ room: (bytes: Int, fields: Int),
+        _ limits: HeadLimits
+    ) throws(HTTPFault) -> Range<Int>? {
+        guard scanner.lineStart == 0 else { return nil }
+        let limit: Int = max(0, limits.firstLineBytes)
+        switch scanner.next(in: bytes, limit: limit, isLenient: limits.isOfResponse) {
         case .more: return nil
         case .flaw(let flaw): throw .badRequest(flaw)
         case .tooLong: throw .uriTooLong(limit: limits.firstLineBytes)
-        case .line(let range): return try RequestLine(bytes, range, limits)
+        case .line(let range):
+            fields.removeAll()
+            fields.reserve(room.bytes, fields: room.fields)
+            return range
         }
     }
 }
@@ -287,24 +323,20 @@ enum HostSyntax {
     }
 }
 
-extension RequestHead {
+extension Head {
     /// Makes the head of a GET that has not come over a connection; `target` is a percent-encoded
     /// path, and perhaps a query.
-    package static func get(_ target: String) throws(HTTPFault) -> RequestHead {
+    package static func get(_ target: String) throws(HTTPFault) -> Head {
         try parse(Array("GET \(target) HTTP/1.1\r\nHost: localhost\r\n\r\n".utf8), HTTPLimits())
     }
 
     /// Parses exactly one head.
     package static func parse(_ bytes: [UInt8], _ limits: HTTPLimits) throws(HTTPFault)
-        -> RequestHead
+        -> Head
     {
         var parser = HeadParser()
         // A target with a line end would make two requests.
-        guard
-            case .complete(let head, bytes.count) = try parser.advance(
-                bytes.span,
-                HeadLimits(limits)
-            )
+        guard case (let head, bytes.count)? = try parser.request(in: bytes.span, HeadLimits(limits))
         else { throw .badRequest(.requestLine) }
         return head
     }

@@ -105,9 +105,9 @@ extension HeaderFields {
 extension ServerResponse {
     /// The same with `Date`; the connection adds the length and the request's ID.
     package func forEachFieldOfHTTP2(_ read: HeaderFields.FieldReader) {
-        head.fields.withDate(or: date) { value in
+        fields.withDate(or: date) { value in
             ("date" as StaticString).withBytes { read($0, value) }
         }
-        head.fields.forEachFieldOfHTTP2(except: .framing | .stamp, read)
+        fields.forEachFieldOfHTTP2(except: .framing | .stamp, read)
     }
 }

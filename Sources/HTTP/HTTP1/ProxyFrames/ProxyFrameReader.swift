@@ -144,14 +144,14 @@ package struct ProxyFrameReader: Sendable {
     }
 
     private mutating func request(_ cursor: inout ProxyFrameCursor) throws(ProxyFault)
-        -> RequestHead
+        -> Head
     {
         let flags = try cursor.number(1)
         guard flags <= 3 else { throw .malformed }
         let method = try cursor.text(countBytes: 1)
         let target = try cursor.text(countBytes: 2)
         let length = try cursor.length()
-        let head = RequestHead(
+        let head = Head(
             HTTPMethod(method),
             target,
             fields: try cursor.fields(limits, room: target.utf8.count),
@@ -169,7 +169,7 @@ package struct ProxyFrameReader: Sendable {
 
     private mutating func response(
         _ cursor: inout ProxyFrameCursor
-    ) throws(ProxyFault) -> ResponseHead {
+    ) throws(ProxyFault) -> Head {
         let code = try cursor.number(2)
         let isUpgrade = code == 101 && kind == .responseToUpgrade
         guard code >= 200 && HTTPStatus.codes.contains(Int(code)) || isUpgrade else {
@@ -183,16 +183,16 @@ package struct ProxyFrameReader: Sendable {
             isUpgrade || (status.allowsContent && kind != .response(isToHead: true))
         bodyLeft = hasContent ? length.count : 0
         state = .body
-        return ResponseHead(status, fields: fields, length: length.count)
+        return Head(status, fields: fields, length: length.count)
     }
 }
 
 /// The events of a proxied message, in this order; the last one is `end` or `refusal`.
 package enum ProxyEvent: Equatable {
-    case request(RequestHead)
+    case request(Head)
     /// The remote node asks for the body of the request.
     case proceed
-    case response(ResponseHead)
+    case response(Head)
     /// Shares the memory of the bytes that were handed in.
     case content(ArraySlice<UInt8>)
     case end(trailers: HeaderFields)

@@ -13,7 +13,7 @@ package enum ProxyFrameWriter {
     ///
     /// - Returns: `nil` if the head exceeds the limits.
     package static func request(
-        _ head: RequestHead,
+        _ head: Head,
         isWhole: Bool = false,
         limits: ProxyLimits = ProxyLimits()
     ) -> [UInt8]? {
@@ -35,12 +35,12 @@ package enum ProxyFrameWriter {
 
     /// - Returns: `nil` if the head exceeds the limits.
     package static func response(
-        _ head: ResponseHead,
+        _ head: Head,
         limits: ProxyLimits = ProxyLimits()
     ) -> [UInt8]? {
         var frame = begin(.response, reserving: 64, head.fields)
         append(UInt64(head.status.code), bytes: 2, to: &frame)
-        append(head.length.map { BodyLength.bytes($0) } ?? .chunked, to: &frame)
+        append(head.length, to: &frame)
         guard append(head.fields, to: &frame, limits) else { return nil }
         finish(&frame)
         return frame

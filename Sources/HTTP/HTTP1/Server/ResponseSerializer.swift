@@ -7,7 +7,8 @@ package struct ServerResponse {
     /// The connection itself writes `Date`, `Connection`, `Content-Length`, `Transfer-Encoding` and
     /// `X-Request-Id`, and ignores them here, except that `Connection: close` closes the
     /// connection.
-    package let head: ResponseHead
+    package let fields: HeaderFields
+    package let status: HTTPStatus
     package var body: [UInt8] = []
     /// Sent as `X-Request-Id`.
     package let requestID: String?
@@ -22,19 +23,17 @@ package struct ServerResponse {
         date: HTTPDate
     ) {
         fields.remove(.date)
-        self.init(ResponseHead(status, fields: fields), requestID: requestID, date: date)
-        self.body = body
+        (self.status, self.body, self.requestID, self.date) = (status, body, requestID, date)
+        self.fields = fields
     }
 
     /// An application's response, whose content is handed in apart; it gets `date` if it has none.
-    package init(_ head: consuming ResponseHead, requestID: String?, date: HTTPDate) {
-        self.head = head
-        self.requestID = requestID
-        self.date = date
+    package init(_ head: consuming Head, requestID: String?, date: HTTPDate) {
+        (status, self.requestID, self.date) = (head.status, requestID, date)
+        fields = head.fields
     }
 
-    package var status: HTTPStatus { head.status }
-    var asksToClose: Bool { head.fields.asksToClose }
+    var asksToClose: Bool { fields.asksToClose }
 }
 
 extension HeaderFields {
@@ -105,7 +104,7 @@ struct ResponseSerializer {
     /// Appends the head of a response whose content has `length` bytes, unless there is `framing`.
     func append(headOf response: ServerResponse, length: Int, to output: inout [UInt8]) {
         let id: String? = response.requestID
-        let (status, fields, date) = (response.status, response.head.fields, response.date)
+        let (status, fields, date) = (response.status, response.fields, response.date)
         let capacity: Int = 208 + fields.lineBytes + (id?.utf8.count ?? 0) + keepAlive.count
         ShortText.append(to: &output, capacity: capacity) { text in
             text.put(statusLine: status)

@@ -61,17 +61,16 @@ extension ServerConnection {
 
     /// Continues with the head at the start of `bytes`; `nil` until it is complete.
     mutating func parseHead(_ bytes: borrowing Span<UInt8>, at now: Instant) throws(HTTPFault)
-        -> (head: RequestHead, byteCount: Int)?
+        -> (head: Head, byteCount: Int)?
     {
         var parser = HeadParser()
         if reading.isEmpty { since = now } else { swap(&parser, &reading[0].parser) }
         var isWhole: Bool = false
         // Most heads come in one piece, and leave no progress to keep.
         defer { if !isWhole { reading = [RequestReading(parser: parser)] } }
-        guard case .complete(let head, let count) = try parser.advance(bytes, sharedLimits.ofHeads)
-        else { return nil }
+        guard let found = try parser.request(in: bytes, sharedLimits.ofHeads) else { return nil }
         (isWhole, emptyLines) = (true, 0)
-        return (head, count)
+        return found
     }
 
     /// Whether few enough responses wait for the peer.
@@ -100,7 +99,7 @@ extension ServerConnection {
     }
 
     /// Begins the request with this head.
-    mutating func begin(_ head: RequestHead, at now: Instant) -> ServerEffect {
+    mutating func begin(_ head: Head, at now: Instant) -> ServerEffect {
         exchange = Exchange(
             isHead: head.method == .head,
             isHTTP10: head.version == .http10,
@@ -183,7 +182,7 @@ extension ServerConnection {
 struct RequestReading: Sendable {
     var parser = HeadParser()
     /// The parsed head of a request with a body.
-    var head: RequestHead?
+    var head: Head?
     var body = BodyDecoder(.none)
     /// Whether the driver has asked for the body in pieces.
     var isWanted = false

@@ -228,7 +228,7 @@ extension ServerConnection {
     package mutating func upgrade(_ response: ServerResponse, at now: Instant) {
         guard phase == .answering, reading.isEmpty else { return }
         beginResponse(at: now)
-        ResponseSerializer.appendHead(response.status, response.head.fields, to: &output)
+        ResponseSerializer.appendHead(response.status, response.fields, to: &output)
         output.append("\r\nConnection: Upgrade\r\n\r\n")
         var bytes = RequestReading()
         bytes.body = .untilClose
@@ -236,7 +236,7 @@ extension ServerConnection {
         reading.append(bytes)
         outgoing = OutgoingStream(keepsAlive: false, framing: .close, isUpgraded: true)
         outgoing.isUnfinished = true
-        outgoing.isWebSocket = response.head.fields.upgradesToWebSocket
+        outgoing.isWebSocket = response.fields.upgradesToWebSocket
         enter(.streaming, at: now)
     }
 }

@@ -133,7 +133,7 @@ package struct ServerConnection: ~Copyable, Sendable {
     /// The result is that of `receive(_:at:)`. `head` must have been parsed under the same limits.
     package mutating func receive(
         _ bytes: borrowing Span<UInt8>,
-        beginningWith head: RequestHead,
+        beginningWith head: Head,
         lending buffers: inout ConnectionBuffers,
         at now: Instant
     ) -> ServerEffect {

@@ -9,9 +9,9 @@ package enum ServerEffect: Equatable, Sendable {
     case wait
     /// A request whose body has not been read: call `proceed(at:)` or `proceedInPieces(at:)` to
     /// read it, or `respond` to refuse the request.
-    case decide(RequestHead)
+    case decide(Head)
     /// A complete request: call `respond` or `stream`.
-    case answer(RequestHead, body: [UInt8])
+    case answer(Head, body: [UInt8])
     /// Malformed input: call `respond` with the reason; the connection then closes.
     case refuse(HTTPFault)
 }

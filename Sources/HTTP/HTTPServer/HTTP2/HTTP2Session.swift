@@ -314,7 +314,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
 }
 
 extension HTTP2Session: HTTP2Listener {
-    func receive(_ head: RequestHead, hasBody: Bool, on id: StreamID) {
+    func receive(_ head: Head, hasBody: Bool, on id: StreamID) {
         let stream = HTTP2Stream(id, head, hasBody: hasBody, of: self)
         streams.add(stream, as: id)
         stream.list()

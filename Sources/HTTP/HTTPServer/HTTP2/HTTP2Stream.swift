@@ -16,7 +16,7 @@ final class HTTP2Stream: Client {
 
     private let id: HTTP2Connection.StreamID
     private let session: HTTP2Session
-    private let head: RequestHead
+    private let head: Head
     /// True until the request is admitted or refused; `metadata` is empty until then.
     private var isNew: Bool = true
     private var metadata = RequestMetadata(id: "")
@@ -46,7 +46,7 @@ final class HTTP2Stream: Client {
 
     init(
         _ id: HTTP2Connection.StreamID,
-        _ head: RequestHead,
+        _ head: Head,
         hasBody: Bool,
         of session: HTTP2Session
     ) {
@@ -200,7 +200,7 @@ final class HTTP2Stream: Client {
         session.hasChanged(self)
     }
 
-    func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
+    func respond(_ head: Head, content: borrowing Span<UInt8>) {
         guard exchange?.hasBegun == false else { return fail() }
         exchange = nil
         if begin(head, length: content.count) {
@@ -210,15 +210,19 @@ final class HTTP2Stream: Client {
         session.hasChanged(self)
     }
 
-    func begin(_ head: ResponseHead) -> Bool {
+    func begin(_ head: Head) -> Bool {
         guard exchange?.hasBegun == false else { return false }
-        if begin(head, length: head.length) { exchange?.beginResponse() } else { exchange = nil }
+        if begin(head, length: head.length.count) {
+            exchange?.beginResponse()
+        } else {
+            exchange = nil
+        }
         session.hasChanged(self)
         return exchange != nil
     }
 
     /// No request over HTTP/2 offers another protocol.
-    func upgrade(_ head: ResponseHead, idle: Duration) { fail() }
+    func upgrade(_ head: Head, idle: Duration) { fail() }
 
     func write(_ content: borrowing Span<UInt8>) {
         guard exchange?.hasBegun == true else { return }
@@ -249,7 +253,7 @@ final class HTTP2Stream: Client {
     /// The frames of all streams are written together, at the end of the turn.
     func flush() {}
 
-    private func begin(_ response: ResponseHead, length: Int?) -> Bool {
+    private func begin(_ response: Head, length: Int?) -> Bool {
         session.responder.begin(response, length: length, to: head.method, on: id, metadata)
     }
 

@@ -32,7 +32,7 @@ package struct RefusedStream: Sendable {
 }
 
 extension RequestSummary {
-    init(_ head: RequestHead) {
+    init(_ head: Head) {
         self.init(method: head.method.name, host: head.fields[.host], path: head.path)
     }
 }

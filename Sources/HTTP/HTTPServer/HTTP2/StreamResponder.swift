@@ -47,7 +47,7 @@ final class StreamResponder {
 
     /// Sends the head of an application's response; returns whether content follows.
     func begin(
-        _ head: ResponseHead,
+        _ head: Head,
         length: Int?,
         to method: HTTPMethod,
         on id: Int32,
@@ -82,7 +82,7 @@ final class StreamResponder {
         report(request, .problem(problem))
     }
 
-    func refuse(_ id: Int32, _ head: RequestHead, _ cause: StreamReset) {
+    func refuse(_ id: Int32, _ head: Head, _ cause: StreamReset) {
         connection.reset(id, cause)
         report(RequestSummary(head), .reset(cause))
     }

@@ -24,14 +24,14 @@ package protocol Client: AnyObject {
     /// Sends a complete response of this node; a last call.
     func respond(_ response: Response)
     /// Sends a complete response of an application; a last call.
-    func respond(_ head: ResponseHead, content: borrowing Span<UInt8>)
+    func respond(_ head: Head, content: borrowing Span<UInt8>)
     /// Sends a head, and returns whether content follows; otherwise this was the last call.
-    func begin(_ head: ResponseHead) -> Bool
+    func begin(_ head: Head) -> Bool
     /// Accepts the protocol that the request asks for, with a response of status 101.
     ///
     /// From now on both bodies carry its bytes, and each side ends its own. After `idle` without a
     /// byte, the client is overdue.
-    func upgrade(_ head: ResponseHead, idle: Duration)
+    func upgrade(_ head: Head, idle: Duration)
     func write(_ content: borrowing Span<UInt8>)
     /// Notes content that has gone to `directSocket`.
     func passed(_ count: Int)

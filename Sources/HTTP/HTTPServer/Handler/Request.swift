@@ -6,7 +6,7 @@ package import Reactor
 /// A complete and validated request, as handlers get it.
 package struct Request: Sendable {
     /// Lends its fields, where `fields` makes a copy of their references.
-    package let head: RequestHead
+    package let head: Head
     /// `nil` at a router with one handler for everything, which decodes no target.
     private let dispatch: RoutedRequest?
     private let source: RequestSource
@@ -16,7 +16,7 @@ package struct Request: Sendable {
     package let id: String
 
     init(
-        _ head: RequestHead,
+        _ head: Head,
         _ dispatch: RoutedRequest?,
         body: [UInt8],
         id: String,

@@ -15,7 +15,7 @@ final class RoutedRequest: Sendable {
         case pass(StreamedHandler)
     }
 
-    let head: RequestHead
+    let head: Head
     let step: Step
     /// The index of its pattern in `Router.routeNames`.
     let route: Int
@@ -34,7 +34,7 @@ final class RoutedRequest: Sendable {
     /// See `Request.require`.
     private let furtherGroups = Mutex<Set<RouteGroup>>([])
 
-    init(_ head: RequestHead, router: Router, clientNames: [String] = []) {
+    init(_ head: Head, router: Router, clientNames: [String] = []) {
         self.head = head
         self.clientNames = clientNames
         requestID = RequestIDGenerator.accepted(head.fields[.requestID])
@@ -163,7 +163,7 @@ struct RecentHeads {
     private var entries: [Entry] = []
     private var oldest = 0
     /// The last request that was proxied, which is kept when it comes again.
-    private var lastRelayed: RequestHead?
+    private var lastRelayed: Head?
 
     private static let capacity = 8
     /// Bytes of the largest head that is kept.

@@ -127,7 +127,7 @@ package struct Router: Sendable {
     }
 
     /// Finds the route of a request by its host, or else by its path.
-    func route(_ head: RequestHead) -> RouteMatch {
+    func route(_ head: Head) -> RouteMatch {
         if let byHost, head.path != "*", let parameters = head.fields[.host].flatMap(byHost.match) {
             return byHost.route.match(head.method, parameters)
         }

@@ -16,7 +16,7 @@ struct RequestMetadata {
     /// `nil` for a refused connection, for a malformed request, and for the sole handler's.
     var request: RoutedRequest?
     /// The head of a request to the sole handler.
-    var unrouted: RequestHead?
+    var unrouted: Head?
 
     /// See `Router.fieldChange`.
     var fieldChange: Router.FieldChange? { request?.fieldChange }
@@ -39,10 +39,10 @@ struct RequestMetadata {
 ///
 /// The line has neither the query nor fields, because they may hold secrets.
 final class RequestLog {
-    private let head: RequestHead
+    private let head: Head
     private let began: Instant
 
-    init(_ head: RequestHead) {
+    init(_ head: Head) {
         self.head = head
         began = MonotonicClock.now
     }
@@ -110,7 +110,7 @@ extension ServerLoop {
         )
     }
 
-    func begin(_ head: RequestHead, at sole: SoleHandler) -> RequestMetadata {
+    func begin(_ head: Head, at sole: SoleHandler) -> RequestMetadata {
         counters.requests.increment()
         return RequestMetadata(
             id: RequestIDGenerator.accepted(head.fields[.requestID]) ?? requestIDs.next(),
@@ -149,10 +149,10 @@ extension ServerLoop {
     }
 
     /// The same for the head of an application's response.
-    func response(_ head: consuming ResponseHead, _ metadata: borrowing RequestMetadata)
+    func response(_ head: consuming Head, _ metadata: borrowing RequestMetadata)
         -> ServerResponse
     {
-        metadata.fieldChange?(&head.fields)
+        if let change = metadata.fieldChange { head.changeFields(change) }
         return ServerResponse(head, requestID: metadata.id, date: date)
     }
 

@@ -88,7 +88,7 @@ final class ServerLoop {
     var router: Router { context.router }
 
     /// Routes a head that is not among the recent ones.
-    func dispatch(_ head: RequestHead, from socket: ClientSocket) -> RoutedRequest {
+    func dispatch(_ head: Head, from socket: ClientSocket) -> RoutedRequest {
         guard socket.certificate == nil else {
             return RoutedRequest(head, router: router, clientNames: socket.certificate?.names ?? [])
         }

@@ -26,30 +26,36 @@ extension Session: Client, TurnHandler {
         goOn(with: respond(response, metadata))
     }
 
-    func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
+    func respond(_ head: Head, content: borrowing Span<UInt8>) {
         guard exchange?.hasBegun == false else { return fail() }
         guard beginCall(), let metadata = endExchange() else { return }
         count(head.status, bytes: content.count, metadata)
         goOn(with: connection.respond(server.response(head, metadata), content: content, at: now))
     }
 
-    func begin(_ head: ResponseHead) -> Bool {
+    func begin(_ head: Head) -> Bool {
         guard exchange?.hasBegun == false, beginCall(), let metadata = exchangeMetadata else {
             return false
         }
         exchange?.beginResponse()
-        count(head.status, bytes: head.length ?? 0, metadata)
+        count(head.status, bytes: head.length.count ?? 0, metadata)
         // A client that does not read must not hold megabytes of the system's memory.
-        if head.length ?? .max > Splicer.mostBytes { socket.stream.limitUnsent() }
+        if head.length.count ?? .max > Splicer.mostBytes { socket.stream.limitUnsent() }
         // Nothing else would end a silent stream whose client has vanished.
-        if head.length == nil { socket.stream.keepAlive() }
-        goOn(with: connection.stream(server.response(head, metadata), length: head.length, at: now))
+        if head.length.count == nil { socket.stream.keepAlive() }
+        goOn(
+            with: connection.stream(
+                server.response(head, metadata),
+                length: head.length.count,
+                at: now
+            )
+        )
         resetIfKilled()
         if !connection.isStreaming { endExchange() }
         return connection.isStreaming
     }
 
-    func upgrade(_ head: ResponseHead, idle: Duration) {
+    func upgrade(_ head: Head, idle: Duration) {
         guard exchange?.hasBegun == false, beginCall(), let metadata = exchangeMetadata else {
             return
         }

@@ -255,7 +255,7 @@ final class Session: ServedConnection, DeadlineHandler {
         if effect != .wait { server.postpone(effect, of: self) }
     }
 
-    private func dispatch(_ head: RequestHead, _ known: RoutedRequest?) -> RoutedRequest {
+    private func dispatch(_ head: Head, _ known: RoutedRequest?) -> RoutedRequest {
         let decided = self.dispatch
         if decided != nil { self.dispatch = nil }
         if let known, known.head.isIdentical(to: head) { return known }
@@ -308,7 +308,7 @@ final class Session: ServedConnection, DeadlineHandler {
         }
     }
 
-    private func pass(_ head: RequestHead, to sole: SoleHandler) -> ServerEffect {
+    private func pass(_ head: Head, to sole: SoleHandler) -> ServerEffect {
         connection.proceedInPieces(at: now)
         requestNumber += 1
         let metadata: RequestMetadata = server.begin(head, at: sole)

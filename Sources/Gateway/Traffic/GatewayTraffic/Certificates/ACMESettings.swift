@@ -68,7 +68,7 @@ struct WebTarget: Sendable {
         else { return nil }
         self.server = server
         target = "/" + parts.dropFirst(3).joined()
-        guard RequestHead(.get, target, fields: [:]).isValid else { return nil }
+        guard Head(.get, target, fields: [:]).isValid else { return nil }
     }
 }
 

@@ -40,7 +40,7 @@ final class WebClient: Sendable {
         let client = try client(for: address.server)
         let (results, end) = AsyncStream<Result<Reply, OrderFailure>>.makeStream()
         let collector = ReplyCollector(of: address.server.authority) { end.yield($0) }
-        var request = RequestHead(method, address.target, fields: ["User-Agent": agent])
+        var request = Head(method, address.target, fields: ["User-Agent": agent])
         if let body {
             request.add(.contentType, "application/jose+json")
             request.length = .bytes(body.count)
@@ -91,7 +91,7 @@ private final class ReplyCollector: RemoteListener {
         OrderFailure(.unavailable, "\(server): \(reason)")
     }
 
-    func upstreamSent(_ head: ResponseHead, body: BodyLength?) {
+    func upstreamSent(_ head: Head, body: BodyLength?) {
         let begun = WebClient.Reply(status: Int(head.status.code), fields: head.fields)
         reply.withLock { $0 = begun }
     }

@@ -78,8 +78,8 @@ final class GzipResponse: ClientListener, ClientWrapper {
     var takesDirectContent: Bool { false }
     var directSocket: Int32? { nil }
 
-    func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
-        var head: ResponseHead = head
+    func respond(_ head: Head, content: borrowing Span<UInt8>) {
+        var head: Head = head
         guard prepare(&head, length: content.count), let encoder = encoder.take() else {
             return takeClient()?.respond(head, content: content) ?? ()
         }
@@ -87,9 +87,9 @@ final class GzipResponse: ClientListener, ClientWrapper {
         takeClient()?.respond(head, content: compressed.span)
     }
 
-    func begin(_ head: ResponseHead) -> Bool {
-        var head: ResponseHead = head
-        if prepare(&head, length: head.length) { head.length = nil }
+    func begin(_ head: Head) -> Bool {
+        var head: Head = head
+        if prepare(&head, length: head.length.count) { head.length = .chunked }
         return passOn(head)
     }
 
@@ -113,12 +113,16 @@ final class GzipResponse: ClientListener, ClientWrapper {
         GzipQueue.of(loop).add(self)
     }
 
-    private func prepare(_ head: inout ResponseHead, length: Int?) -> Bool {
+    private func prepare(_ head: inout Head, length: Int?) -> Bool {
         let status: HTTPStatus = head.status
-        return wish.apply(to: &head.fields, status, length: length) {
-            if !isHead { encoder = GzipQueue.of(loop).makeEncoder() }
-            return isHead || encoder != nil
+        var compresses: Bool = false
+        head.changeFields { fields in
+            compresses = wish.apply(to: &fields, status, length: length) {
+                if !isHead { encoder = GzipQueue.of(loop).makeEncoder() }
+                return isHead || encoder != nil
+            }
         }
+        return compresses
     }
 
     /// Compresses some content; returns whether more waits.

@@ -25,7 +25,7 @@ struct ApplicationUse: ~Copyable {
     /// How the application and the client see its address; `nil` behind a public listener.
     @Rare private var addresses: ApplicationAddress?
     /// `nil` before the response, and once it has been passed on.
-    private var head: ResponseHead?
+    private var head: Head?
     private var hasPassed: Bool = false
     private var content: [UInt8] = []
     /// Bytes of content to wait for, so that a short response goes on in one piece.
@@ -69,7 +69,7 @@ struct ApplicationUse: ~Copyable {
     }
 
     /// Sends what the backend admits of the request.
-    mutating func send(_ head: RequestHead, for exchange: Exchange) throws(ProxyRefusal)
+    mutating func send(_ head: Head, for exchange: Exchange) throws(ProxyRefusal)
         -> any Transport
     {
         backend.counts.served.increment()
@@ -93,7 +93,7 @@ struct ApplicationUse: ~Copyable {
 
     /// `reader` is `nil` unless the response has no end of its own.
     mutating func withhold(
-        _ received: ResponseHead,
+        _ received: Head,
         _ body: BodyLength?,
         in spare: consuming HeaderFields,
         for reader: StreamEnding.Client?,
@@ -107,14 +107,15 @@ struct ApplicationUse: ~Copyable {
             ending = StreamEnding(received.status, received.fields, to: reader)
             if ending != nil { application?.noteStream() }
         }
-        var fields: HeaderFields = received.fields.passedOn(in: spare)
-        if let addresses { addresses.translateResponse(&fields) }
-        if isUpgrade { fields.append(.upgrade, like: .upgrade, of: received.fields) }
-        head = ResponseHead(received.status, fields: fields, length: received.length)
+        head = received.passedOn(in: spare)
+        if let addresses { head?.changeFields(addresses.translateResponse) }
+        if isUpgrade {
+            head?.changeFields { $0.append(.upgrade, like: .upgrade, of: received.fields) }
+        }
     }
 
     /// Keeps a copy of content; but if it is all of a short response, returns the head instead.
-    mutating func withhold(_ piece: borrowing Span<UInt8>) -> ResponseHead? {
+    mutating func withhold(_ piece: borrowing Span<UInt8>) -> Head? {
         guard piece.count == awaited, content.isEmpty else {
             content.append(contentsOf: piece)
             return nil
@@ -130,7 +131,7 @@ struct ApplicationUse: ~Copyable {
         return true
     }
 
-    mutating func takeWithheld() -> (ResponseHead, content: [UInt8], isWhole: Bool)? {
+    mutating func takeWithheld() -> (Head, content: [UInt8], isWhole: Bool)? {
         guard let head = head.take() else { return nil }
         hasPassed = true
         let content: [UInt8] = exchange(&content, with: [])

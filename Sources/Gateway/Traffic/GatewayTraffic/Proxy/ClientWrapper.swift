@@ -19,12 +19,12 @@ extension ClientWrapper {
     func want(_ count: Int) { client?.want(count) }
     func respond(_ response: Response) { takeClient()?.respond(response) }
 
-    func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
+    func respond(_ head: Head, content: borrowing Span<UInt8>) {
         takeClient()?.respond(head, content: content)
     }
 
-    func begin(_ head: ResponseHead) -> Bool { passOn(head) }
-    func upgrade(_ head: ResponseHead, idle: Duration) { client?.upgrade(head, idle: idle) }
+    func begin(_ head: Head) -> Bool { passOn(head) }
+    func upgrade(_ head: Head, idle: Duration) { client?.upgrade(head, idle: idle) }
     func write(_ content: borrowing Span<UInt8>) { client?.write(content) }
     func passed(_ count: Int) { client?.passed(count) }
     func end(trailers: HeaderFields) { takeClient()?.end(trailers: trailers) }
@@ -32,7 +32,7 @@ extension ClientWrapper {
     func flush() { client?.flush() }
 
     /// Begins the response; returns whether content follows.
-    func passOn(_ head: ResponseHead) -> Bool {
+    func passOn(_ head: Head) -> Bool {
         if client?.begin(head) != true { client = nil }
         return client != nil
     }

@@ -40,7 +40,7 @@ final class Exchange {
     var hasWholeBody: Bool { state.body.hasEnded }
 
     /// Takes the request of a client of this node.
-    func open(_ head: consuming RequestHead, _ body: RequestBody, from ingress: consuming Ingress) {
+    func open(_ head: consuming Head, _ body: RequestBody, from ingress: consuming Ingress) {
         state.body = body
         state.head = head
         state.ingress = consume ingress
@@ -48,7 +48,7 @@ final class Exchange {
     }
 
     /// Takes the request of another member, and sends it to an application on this host.
-    func open(_ head: RequestHead, of egress: ProxyEgress, _ use: consuming ApplicationUse) {
+    func open(_ head: Head, of egress: ProxyEgress, _ use: consuming ApplicationUse) {
         state.body = RequestBody(of: head, wanted: 0, limit: nil)
         state.head = head
         state.client = egress
@@ -136,7 +136,7 @@ final class Exchange {
     // MARK: The response
 
     /// Lets the ingress change and note the head; returns `nil` if the client has left.
-    private func client(for head: inout ResponseHead) -> (any Client)? {
+    private func client(for head: inout Head) -> (any Client)? {
         guard let client = state.client, client.departure == nil else {
             let departure: ClientEnd? = state.client?.departure
             if departure != nil { state.ingress?.record.leave(departure) }
@@ -148,7 +148,7 @@ final class Exchange {
         return client
     }
 
-    private func respond(_ head: consuming ResponseHead, content: borrowing Span<UInt8>) {
+    private func respond(_ head: consuming Head, content: borrowing Span<UInt8>) {
         guard let client = client(for: &head) else { return }
         state.ingress?.record.bytesOut = content.count
         state.answered = state.client.take()
@@ -157,7 +157,7 @@ final class Exchange {
     }
 
     /// Passes on a head whose content follows.
-    func respond(_ head: consuming ResponseHead) {
+    func respond(_ head: consuming Head) {
         guard let request = state.head else { return }
         let isUpgrade: Bool = head.status == .switchingProtocols
         // A member with 0.4.0 passes every 101 on.
@@ -170,7 +170,7 @@ final class Exchange {
         if isUpgrade, head.fields.upgradesToWebSocket { state.closeFrame = WebSocketClose() }
         guard let client = client(for: &head) else { return }
         let hasContent: Bool =
-            head.status.allowsContent && request.method != .head && head.length != 0
+            head.status.allowsContent && request.method != .head && head.length.count != 0
         if isUpgrade {
             state.reply = .upgraded
             state.body.upgrade()
@@ -318,9 +318,9 @@ extension Exchange: UpstreamListener, DeadlineHandler {
     func upstreamTook(_ count: Int) { requestContent() }
 
     /// An interim response is for the next hop; the client was told to go on already.
-    func upstreamSent(interim head: ResponseHead) {}
+    func upstreamSent(interim head: Head) {}
 
-    func upstreamSent(_ head: ResponseHead, body: BodyLength?) {
+    func upstreamSent(_ head: Head, body: BodyLength?) {
         let reader: StreamEnding.Client? = head.isStream ? state.head.map { .init(of: $0) } : nil
         state.use?.withhold(head, body, in: pool.spareFields(), for: reader, at: loop.now)
     }

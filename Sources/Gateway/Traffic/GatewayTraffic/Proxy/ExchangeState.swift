@@ -19,7 +19,7 @@ struct ExchangeState: ~Copyable {
     }
 
     /// `nil` between two requests.
-    var head: RequestHead?
+    var head: Head?
     var body = RequestBody()
     var reply: Reply = .over
     /// `nil` for the request of another member, whose node does that part.

@@ -50,7 +50,7 @@ struct Ingress: ~Copyable {
 
     init(
         _ request: consuming Request,
-        as head: borrowing RequestHead,
+        as head: borrowing Head,
         _ entrance: Entrance,
         _ record: consuming RequestRecord,
         to destination: RequestProxy.Destination,
@@ -155,7 +155,7 @@ struct Ingress: ~Copyable {
     }
 
     /// Makes the attempt at another member.
-    func call(_ head: RequestHead, for exchange: Exchange) throws(TransportFailure)
+    func call(_ head: Head, for exchange: Exchange) throws(TransportFailure)
         -> any Transport
     {
         try LaneTransport(
@@ -237,19 +237,19 @@ struct Ingress: ~Copyable {
     // MARK: The response
 
     /// Notes a response whose content follows; returns its download if a spool may take that.
-    mutating func follow(_ head: ResponseHead, to reader: StreamEnding.Client) -> Download? {
+    mutating func follow(_ head: Head, to reader: StreamEnding.Client) -> Download? {
         ticket.follow(head, to: reader)
         return site?.policy.buffers == true && !head.isStream ? Download(watching: head) : nil
     }
 
     /// Changes the head for the client, and notes it; from now on the request has no retry.
-    mutating func prepare(_ head: inout ResponseHead) {
+    mutating func prepare(_ head: inout Head) {
         let status = Int(head.status.code)
         record.status = status
         record.respond(attemptedAt: attempt?.start, isStream: head.isStream, proxy.monitor)
         switch entrance {
         case .site(let view): view.prepare(&head, to: request) { home }
-        case .api(let view): view.prepare(&head.fields, home: home, relay: relay)
+        case .api(let view): head.changeFields { view.prepare(&$0, home: home, relay: relay) }
         }
         (isRepeatable, body) = (false, nil)
         let (target, now) = (history.target, record.response?.at ?? MonotonicClock.now)

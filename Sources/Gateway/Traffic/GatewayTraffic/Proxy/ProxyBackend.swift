@@ -99,15 +99,15 @@ package final class ProxyBackend: Sendable {
     ///
     /// The address is the one under which the application and the client see it; `nil` for a
     /// visitor. Most requests of visitors lose nothing here, and are not copied.
-    func admit(_ sent: RequestHead, from caller: String) throws(ProxyRefusal)
-        -> (request: RequestHead, address: ApplicationAddress?)
+    func admit(_ sent: Head, from caller: String) throws(ProxyRefusal)
+        -> (request: Head, address: ApplicationAddress?)
     {
         guard let upstream else {
             throw counted(
                 ProxyRefusal(.noUpstream, "It has no application; start its pingd with --upstream.")
             )
         }
-        var request: RequestHead = sent
+        var request: Head = sent
         try restrict(&request)
         // Only a public listener proxies `Host`. Its visitors must not learn this node's name from
         // an application that shows its requests.
@@ -149,7 +149,7 @@ package final class ProxyBackend: Sendable {
     }
 
     /// Throws unless the method and the path are allowed.
-    private func restrict(_ request: inout RequestHead) throws(ProxyRefusal) {
+    private func restrict(_ request: inout Head) throws(ProxyRefusal) {
         guard settings.methods.isEmpty || settings.methods.contains(request.method.name) else {
             let sentence: String = "It does not allow the method \(request.method.name)"
             throw counted(ProxyRefusal(forbidding: .method, sentence))

@@ -24,10 +24,10 @@ package struct ProxyHead: Sendable {
     ///
     /// `hidesToken` removes `Authorization`, which then holds a token for this node.
     func pass(_ request: Request, at target: ApplicationTarget, hidesToken: Bool) throws(Problem)
-        -> RequestHead
+        -> Head
     {
         guard !hasPassed(request.fields) else { throw .proxyLoop }
-        var head: RequestHead = request.head.passedOn()
+        var head: Head = request.head.passedOn()
         head.target = request.rawQuery.map { target.path + "?" + $0 } ?? target.path
         // `Forwarded` names the host.
         head.drop(.host | .answered | .forwarding | .betweenNodes)
@@ -87,12 +87,12 @@ package struct ProxyHead: Sendable {
     }
 }
 
-extension RequestHead {
+extension Head {
     /// Completes the head with the request's wish for another protocol.
     ///
     /// A server may ignore the wish (RFC 9110 §7.8), and this one does if the request has a body,
     /// and for HTTP/2, which every client can do without.
-    mutating func addUpgrade(of request: RequestHead) {
+    mutating func addUpgrade(of request: Head) {
         guard request.fields.contains(.upgrade), request.version == .http11, length == .none,
             let offer = UpgradeOffer(request.fields.wantedUpgrade)
         else { return }

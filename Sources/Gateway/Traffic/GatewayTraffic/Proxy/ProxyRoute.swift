@@ -164,7 +164,7 @@ final class ProxyView: Sendable {
         self.hidesToken = hidesToken
     }
 
-    func pass(_ request: Request) throws(Problem) -> RequestHead {
+    func pass(_ request: Request) throws(Problem) -> Head {
         try heads.pass(request, at: target, hidesToken: hidesToken)
     }
 

@@ -30,7 +30,7 @@ struct RequestBody {
     init() {}
 
     /// `wanted` are the bytes that the client may send unasked.
-    init(of head: borrowing RequestHead, wanted: Int, limit: Int?) {
+    init(of head: borrowing Head, wanted: Int, limit: Int?) {
         hasContent = head.hasBody
         self.wanted = wanted
         self.limit = head.isUpgrade ? .max : limit ?? .max

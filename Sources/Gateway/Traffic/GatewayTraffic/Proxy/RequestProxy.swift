@@ -83,7 +83,7 @@ package final class RequestProxy: Sendable {
         let site: SiteView? = entrance.site
         var record: RequestRecord { RequestRecord(service: destination.series, site: tally) }
         let pool: ExchangePool = .ofThisLoop
-        var head: RequestHead
+        var head: Head
         let key: Affinity?
         do throws(Problem) {
             switch entrance {
@@ -126,7 +126,7 @@ package final class RequestProxy: Sendable {
 
     /// Collects an upload before its exchange begins.
     private func hold(
-        _ head: RequestHead,
+        _ head: Head,
         of request: Request,
         at site: SiteView,
         to destination: Destination,
@@ -139,7 +139,7 @@ package final class RequestProxy: Sendable {
             guard case .collected(let length, let wanted) = outcome else {
                 return note(outcome, in: record)
             }
-            var head: RequestHead = head
+            var head: Head = head
             head.expectsContinue = false
             // Django takes a body in chunks for an empty one.
             if let length { head.length = .bytes(length) }
@@ -161,7 +161,7 @@ package final class RequestProxy: Sendable {
     /// `held` bytes come unasked from a `HeldUpload`.
     @inline(__always)
     private func open(
-        _ head: consuming RequestHead,
+        _ head: consuming Head,
         _ ingress: consuming Ingress,
         held: Int,
         in pool: ExchangePool
@@ -243,7 +243,7 @@ enum ForwardLimit: Equatable {
     case reached
 
     /// - `hops`: the number of intermediaries up to the application.
-    init(_ request: borrowing RequestHead, hops: @autoclosure () -> UInt32) {
+    init(_ request: borrowing Head, hops: @autoclosure () -> UInt32) {
         guard request.fields.contains(.maxForwards), let text = request.fields[.maxForwards],
             !text.isEmpty,
             [.options, .other("TRACE")].contains(request.method),

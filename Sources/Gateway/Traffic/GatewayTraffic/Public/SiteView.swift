@@ -67,12 +67,12 @@ final class SiteView: Sendable {
 
     /// Returns the head for the application; throws if the request must not be proxied.
     func pass(_ request: Request, in spare: consuming HeaderFields = HeaderFields()) throws(Problem)
-        -> RequestHead
+        -> Head
     {
         let received: HeaderFields = request.fields
         guard !Self.isInLoop(received) else { throw .proxyLoop }
         let isFromProxy: Bool = proxies.contains(request.client)
-        var head: RequestHead = request.head.passedOn(in: spare)
+        var head: Head = request.head.passedOn(in: spare)
         // With `X-Forwarded-Prefix`, the instance's node would rewrite addresses.
         head.drop(.answered | .ofNodes | .forwarding)
         // Few proxies remove the fields that change the path.
@@ -130,13 +130,15 @@ final class SiteView: Sendable {
     /// Changes the head for the visitor, who should come back to the instance `home`.
     ///
     /// Sets the cookie only if it changes, so that a late response cannot undo a move.
-    func prepare(_ head: inout ResponseHead, to request: Request, home: () -> InstanceKey?) {
-        head.fields.drop(Self.hidden)
-        if policy.hasHeaders { policy.apply(to: &head.fields, of: head.status) }
+    func prepare(_ head: inout Head, to request: Request, home: () -> InstanceKey?) {
+        head.drop(Self.hidden)
+        if policy.hasHeaders, case let status = head.status {
+            head.changeFields { policy.apply(to: &$0, of: status) }
+        }
         guard let cookie, let instance = home(),
             cookie.instance(in: request.fields)?.matches(instance) != true
         else { return }
-        cookie.set(to: instance, isSecure: isSecure, in: &head.fields)
+        head.changeFields { cookie.set(to: instance, isSecure: isSecure, in: &$0) }
     }
 
     /// A missing or busy service is no fault of the visitor, and a 404 would have search engines

@@ -134,11 +134,11 @@ extension RequestRecord {
     }
 }
 
-extension ResponseHead {
+extension Head {
     /// Whether the response has no end of its own.
     var isStream: Bool {
         status == .switchingProtocols
-            || length == nil
+            || length == .chunked
                 && fields[.contentType]?.lowercased().hasPrefix("text/event-stream") == true
     }
 }

@@ -39,11 +39,11 @@ struct Download {
     private var unsent: Int = 0
 
     /// A short response fits into the window, and leaves nothing for an application to wait for.
-    init?(watching head: ResponseHead) {
-        guard head.length ?? .max > TransportLimits.shortBytes,
+    init?(watching head: Head) {
+        guard head.length.count ?? .max > TransportLimits.shortBytes,
             head.fields["X-Accel-Buffering"] != "no"
         else { return nil }
-        if head.length == nil {
+        if head.length == .chunked {
             let type: String = head.fields[.contentType]?.lowercased() ?? ""
             guard !Self.liveTypes.contains(where: type.hasPrefix) else { return nil }
             storesUntil = .now + Self.openEndTime

@@ -27,7 +27,7 @@ final class HeldUpload: ClientListener {
         }
 
         /// Whether the request has a body that may fit, and that its application can wait for.
-        func collects(_ request: RequestHead, _ fields: HeaderFields) -> Bool {
+        func collects(_ request: Head, _ fields: HeaderFields) -> Bool {
             // After a break, the client of a resumable upload asks the application where to go on.
             guard request.hasBody,
                 !Self.ofResumableUploads.contains(where: fields.contains)

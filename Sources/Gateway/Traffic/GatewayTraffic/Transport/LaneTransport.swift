@@ -31,7 +31,7 @@ final class LaneTransport: Transport {
 
     /// Calls the instance of a service, or without `attempt` the member's upstream.
     init(
-        _ head: RequestHead,
+        _ head: Head,
         to member: String,
         _ attempt: ServiceRoute.Attempt?,
         by node: any ClusterNode,

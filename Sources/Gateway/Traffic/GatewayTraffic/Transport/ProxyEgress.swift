@@ -108,7 +108,7 @@ final class ProxyEgress: Client, TurnHandler {
 
     private func receive(_ event: ProxyEvent) {
         switch event {
-        case .request(let head): begin(head)
+        case .request(let head): open(head)
         case .content(let content):
             flow.forward(content.count)
             exchange?.clientSent(Array(content))
@@ -117,7 +117,7 @@ final class ProxyEgress: Client, TurnHandler {
         }
     }
 
-    private func begin(_ head: RequestHead) {
+    private func open(_ head: Head) {
         ticket = openRequests.add(head.method, from: .members)
         client = StreamEnding.Client(of: head)
         do throws(ProxyRefusal) {
@@ -147,18 +147,18 @@ final class ProxyEgress: Client, TurnHandler {
         giveCredit()
     }
 
-    func respond(_ head: ResponseHead, content: borrowing Span<UInt8>) {
+    func respond(_ head: Head, content: borrowing Span<UInt8>) {
         guard send(head) else { return }
         sender.add(Array(content))
         end(trailers: HeaderFields())
     }
 
-    func begin(_ head: ResponseHead) -> Bool {
+    func begin(_ head: Head) -> Bool {
         ticket.follow(head, to: client)
         return send(head)
     }
 
-    func upgrade(_ head: ResponseHead, idle: Duration) {
+    func upgrade(_ head: Head, idle: Duration) {
         let former: Exchange? = exchange
         guard !begin(head) else { return }
         // An upgrade cannot tell its exchange that it was the last call.
@@ -194,7 +194,7 @@ final class ProxyEgress: Client, TurnHandler {
     }
 
     /// Returns false if the head is too large for a frame.
-    private func send(_ head: ResponseHead) -> Bool {
+    private func send(_ head: Head) -> Bool {
         guard let frame = ProxyFrameWriter.response(head) else {
             counts.broken.increment()
             fail(.refused(.largeHead))

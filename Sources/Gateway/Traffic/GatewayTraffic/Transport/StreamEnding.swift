@@ -19,7 +19,7 @@ enum StreamEnding: Equatable, Sendable {
         /// Cannot get the rest of its response with another request, like the client of a POST.
         case other
 
-        init(of request: RequestHead) {
+        init(of request: Head) {
             let wantsEvents: Bool = request.fields[.accept]?.lowercased() == "text/event-stream"
             self = request.method != .get ? .other : wantsEvents ? .eventSource : .reader
         }
@@ -48,7 +48,7 @@ extension OpenRequests {
 
 extension OpenRequests.Ticket? {
     /// Notes a response whose content follows; a stop does not wait for one that has no end.
-    mutating func follow(_ response: ResponseHead, to client: StreamEnding.Client) {
+    mutating func follow(_ response: Head, to client: StreamEnding.Client) {
         if response.isStream, StreamEnding(response.status, response.fields, to: client) != nil {
             self = nil
         }

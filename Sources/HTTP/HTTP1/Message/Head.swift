@@ -2,21 +2,24 @@
 
 import TextForms
 
-/// The request line and the fields of one request: as it has come, or as it is sent on.
+/// The first line and the fields of a request or a response: as it has come, or as it is sent on.
 ///
 /// A head is one buffer, which its copies share, and whose text is never rewritten. A proxy copies
-/// it once, drops entries by their roles, and appends its own fields.
-package struct RequestHead: Sendable {
+/// it once, drops entries by their roles, and appends its own fields. Only a request has `method`
+/// and `target`, and only a response has `status`.
+package struct Head: Sendable {
     /// All but the fields; it lies in their buffer, so that a head is passed as one word.
     struct Layout: BitwiseCopyable {
-        fileprivate var length: BodyLength
+        fileprivate var length: BodyLength = .none
         /// See `HTTPMethod.number`; without one, the name is in the text.
         fileprivate var method: UInt8?
         fileprivate var version: HTTPVersion = .http11
         fileprivate var keepsAlive: Bool = true
-        fileprivate var expectsContinue: Bool
+        fileprivate var expectsContinue: Bool = false
         fileprivate var isUpgrade: Bool = false
         fileprivate var isLoose: Bool = false
+        /// 0 for a request.
+        fileprivate var status: UInt16 = 0
         // Offsets in the text.
         fileprivate var methodStart: UInt32 = 0
         fileprivate var methodEnd: UInt32 = 0
@@ -24,12 +27,14 @@ package struct RequestHead: Sendable {
         fileprivate var pathEnd: UInt32 = 0
         fileprivate var targetEnd: UInt32 = 0
         fileprivate var sentBytes: UInt32 = 0
+
+        static var blank: Self { Self() }
     }
 
     /// If the target has come in absolute form, `Host` is that of the target (RFC 9112 §3.2.2).
     package private(set) var fields: HeaderFields
 
-    /// A parsed head; `sentBytes` at the start of the fields' text have come over a connection.
+    /// A parsed request; `sentBytes` at the start of the fields' text have come over a connection.
     init(
         _ received: consuming HeaderFields,
         line: RequestLine,
@@ -38,7 +43,7 @@ package struct RequestHead: Sendable {
         sentBytes: Int = 0
     ) {
         let path: Range<Int> = line.target.path
-        received.request = Layout(
+        received.layout = Layout(
             length: length,
             version: line.version,
             keepsAlive: facts.framing.keepsAlive(line.version),
@@ -55,13 +60,22 @@ package struct RequestHead: Sendable {
         if let authority = line.target.authority { fields.set("Host", fields.string(authority)) }
     }
 
-    /// The request of `other` with further or fewer fields, whose text begins with that of `other`.
-    init(like other: borrowing RequestHead, _ fields: consuming HeaderFields) {
-        fields.request = other.fields.request
+    /// A response; `length` is that of its content if known, and for HEAD what GET would get.
+    package init(_ status: HTTPStatus, fields: consuming HeaderFields, length: Int? = nil) {
+        fields.layout = Layout(length: length.map { .bytes($0) } ?? .chunked, status: status.code)
         self.fields = fields
     }
 
-    /// A head to send; see `isValid`.
+    /// Stands where no message is.
+    package init() { fields = HeaderFields() }
+
+    /// The message of `other` with further or fewer fields, whose text begins with that of `other`.
+    init(like other: borrowing Head, _ fields: consuming HeaderFields) {
+        fields.layout = other.fields.layout
+        self.fields = fields
+    }
+
+    /// A request to send; see `isValid`.
     package init(
         _ method: HTTPMethod,
         _ target: String,
@@ -70,7 +84,7 @@ package struct RequestHead: Sendable {
         expectsContinue: Bool = false,
         isUpgrade: Bool = false
     ) {
-        fields.request = Layout(
+        fields.layout = Layout(
             length: length,
             expectsContinue: expectsContinue,
             isUpgrade: isUpgrade
@@ -81,36 +95,41 @@ package struct RequestHead: Sendable {
     }
 
     private mutating func set(_ method: HTTPMethod) {
-        guard case .other(let name) = method else { return fields.request.method = method.number }
+        guard case .other(let name) = method else { return fields.layout.method = method.number }
         let range: Range<Int> = fields.store(name)
-        fields.request.methodStart = UInt32(range.lowerBound)
-        fields.request.methodEnd = UInt32(range.upperBound)
+        fields.layout.methodStart = UInt32(range.lowerBound)
+        fields.layout.methodEnd = UInt32(range.upperBound)
     }
+
+    var isResponse: Bool { fields.layout.status > 0 }
+    package var status: HTTPStatus { HTTPStatus(fields.layout.status) }
 
     package var method: HTTPMethod {
-        fields.request.method.map(HTTPMethod.init(number:))
-            ?? .other(text(fields.request.methodStart, fields.request.methodEnd))
+        assert(!isResponse, "a response has no method")
+        return fields.layout.method.map(HTTPMethod.init(number:))
+            ?? .other(text(fields.layout.methodStart, fields.layout.methodEnd))
     }
 
-    package var version: HTTPVersion { fields.request.version }
+    package var version: HTTPVersion { fields.layout.version }
     /// Whether the client wants to keep the connection after the response.
-    package var keepsAlive: Bool { fields.request.keepsAlive }
+    package var keepsAlive: Bool { fields.layout.keepsAlive }
 
+    /// For a response, `chunked` says only that the length is not known.
     package var length: BodyLength {
-        get { fields.request.length }
-        set { fields.request.length = newValue }
+        get { fields.layout.length }
+        set { fields.layout.length = newValue }
     }
 
     /// Whether the client waits for 100 Continue before it sends the body.
     package var expectsContinue: Bool {
-        get { fields.request.expectsContinue }
-        set { fields.request.expectsContinue = newValue }
+        get { fields.layout.expectsContinue }
+        set { fields.layout.expectsContinue = newValue }
     }
 
     /// Whether the connection may go over to another protocol, whose bytes are then the body.
     package var isUpgrade: Bool {
-        get { fields.request.isUpgrade }
-        set { fields.request.isUpgrade = newValue }
+        get { fields.layout.isUpgrade }
+        set { fields.layout.isUpgrade = newValue }
     }
 
     // MARK: The target
@@ -122,24 +141,24 @@ package struct RequestHead: Sendable {
             let range: Range<Int> = fields.store(newValue)
             let mark = UInt8(ascii: "?")
             let end = fields.storage.span.first(mark, from: range.lowerBound, to: range.upperBound)
-            fields.request.targetStart = UInt32(range.lowerBound)
-            fields.request.pathEnd = UInt32(end)
-            fields.request.targetEnd = UInt32(range.upperBound)
+            fields.layout.targetStart = UInt32(range.lowerBound)
+            fields.layout.pathEnd = UInt32(end)
+            fields.layout.targetEnd = UInt32(range.upperBound)
         }
     }
 
-    package var path: String { text(fields.request.targetStart, fields.request.pathEnd) }
+    package var path: String { text(fields.layout.targetStart, fields.layout.pathEnd) }
 
     /// The query without its question mark.
     package var query: String? {
-        let (mark, end): (UInt32, UInt32) = (fields.request.pathEnd, fields.request.targetEnd)
+        let (mark, end): (UInt32, UInt32) = (fields.layout.pathEnd, fields.layout.targetEnd)
         return mark < end ? text(mark + 1, end) : nil
     }
 
     /// See `HTTPLimits.allowsLooseTargets`.
-    package var hasLooseTarget: Bool { fields.request.isLoose }
+    package var hasLooseTarget: Bool { fields.layout.isLoose }
 
-    var targetRange: Range<Int> { Int(fields.request.targetStart)..<Int(fields.request.targetEnd) }
+    var targetRange: Range<Int> { Int(fields.layout.targetStart)..<Int(fields.layout.targetEnd) }
 
     private func text(_ start: UInt32, _ end: UInt32) -> String {
         fields.string(Int(start)..<Int(end))
@@ -169,7 +188,7 @@ package struct RequestHead: Sendable {
 
     package mutating func add(_ token: FieldToken, _ value: String) { fields.append(token, value) }
 
-    /// Lets `change` add and remove fields; other fields in their place would lack the target.
+    /// Lets `change` add and remove fields; other fields in their place would lack the first line.
     @inline(__always)
     package mutating func changeFields(_ change: (inout HeaderFields) -> Void) { change(&fields) }
 
@@ -177,7 +196,7 @@ package struct RequestHead: Sendable {
 
     /// The length of the head as it was sent; `nil` if `fields` differ from it.
     package var byteCount: Int? {
-        fields.request.sentBytes > 0 ? Int(fields.request.sentBytes) : nil
+        fields.layout.sentBytes > 0 ? Int(fields.layout.sentBytes) : nil
     }
 
     /// Whether `bytes` begin with this head.
@@ -200,12 +219,12 @@ package struct RequestHead: Sendable {
     }
 
     /// Whether both were sent as the same bytes.
-    package func hasSameBytes(as other: RequestHead) -> Bool {
+    package func hasSameBytes(as other: Head) -> Bool {
         byteCount == other.byteCount && begins(other.fields.storage.span)
     }
 
     /// Whether both are copies of one head.
-    package func isIdentical(to other: RequestHead) -> Bool {
+    package func isIdentical(to other: Head) -> Bool {
         fields.storage.span.isIdentical(to: other.fields.storage.span)
     }
 
@@ -213,10 +232,14 @@ package struct RequestHead: Sendable {
     private static var end: UInt32 { UInt32(littleEndian: 0x0A0D_0A0D) }
 }
 
-extension RequestHead: Equatable {
-    package static func == (a: RequestHead, b: RequestHead) -> Bool {
-        (a.method, a.target, a.version, a.fields) == (b.method, b.target, b.version, b.fields)
-            && (a.length, a.keepsAlive) == (b.length, b.keepsAlive)
+extension Head: Equatable {
+    package static func == (a: Head, b: Head) -> Bool {
+        guard a.isResponse == b.isResponse, (a.fields, a.length) == (b.fields, b.length) else {
+            return false
+        }
+        guard !a.isResponse else { return a.status == b.status }
+        return (a.method, a.target, a.version) == (b.method, b.target, b.version)
+            && a.keepsAlive == b.keepsAlive
             && (a.expectsContinue, a.isUpgrade) == (b.expectsContinue, b.isUpgrade)
     }
 }

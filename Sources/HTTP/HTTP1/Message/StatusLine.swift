@@ -1,19 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The status and the fields of one response: of this node, an application, or a member's frame.
-package struct ResponseHead: Equatable, Sendable {
-    package var fields: HeaderFields
-    /// Bytes of the content, if known; for HEAD, those that GET would get.
-    package var length: Int?
-    package let status: HTTPStatus
-
-    package init(_ status: HTTPStatus, fields: consuming HeaderFields, length: Int? = nil) {
-        self.fields = fields
-        self.length = length
-        self.status = status
-    }
-}
-
 /// How a response and its connection end.
 struct ResponseFraming {
     /// `nil` if the body ends with the connection.
@@ -63,55 +49,6 @@ struct StatusLine: Equatable, Sendable {
         guard HTTPStatus.codes.contains(code) else { throw .statusLine }
         guard range.count == 12 || bytes[start + 12] == ASCII.space else { throw .statusLine }
         status = HTTPStatus(UInt16(code))
-    }
-}
-
-/// Parses the head of one response while its bytes arrive.
-struct ResponseParser: Equatable, Sendable {
-    private var scanner = LineScanner()
-    private var line: StatusLine?
-    private var section = FieldSection()
-    /// Its buffer serves the next head too, unless the last one is still in use.
-    private var fields = HeaderFields()
-
-    /// Continues to parse, and after a head begins anew; `bytes` must begin with the head.
-    ///
-    /// - Returns: `nil` until the head is complete.
-    mutating func advance(_ bytes: borrowing Span<UInt8>, isToHead: Bool, _ limits: HeadLimits)
-        throws(ResponseFault) -> (head: ResponseHead, framing: ResponseFraming, byteCount: Int)?
-    {
-        if case .none = line {
-            line = try readFirstLine(bytes, limits)
-            fields.removeAll()
-            fields.reserve(480, fields: 16)
-        }
-        guard let line else { return nil }
-        do throws(HTTPFault) {
-            guard try section.read(bytes, with: &scanner, into: &fields, limits) else { return nil }
-            defer { (scanner, self.line, section) = (LineScanner(), nil, FieldSection()) }
-            let facts: FramingFacts = section.facts.framing
-            let hasLength: Bool = line.status.allowsContent || isToHead
-            let length: Int? =
-                line.status == .switchingProtocols ? nil : hasLength ? facts.length : 0
-            let framing = try ResponseFraming(line, facts, isToHead: isToHead)
-            let head = ResponseHead(line.status, fields: fields, length: length)
-            // A stream would hold the buffer for long.
-            if length == nil || !fields.isWorthKeeping { fields = HeaderFields() }
-            return (head, framing, scanner.lineStart)
-        } catch {
-            throw ResponseFault(error)
-        }
-    }
-
-    private mutating func readFirstLine(_ bytes: borrowing Span<UInt8>, _ limits: HeadLimits)
-        throws(ResponseFault) -> StatusLine?
-    {
-        switch scanner.next(in: bytes, limit: max(0, limits.firstLineBytes), isLenient: true) {
-        case .more: return nil
-        case .flaw(let flaw): throw .grammar(flaw)
-        case .tooLong: throw .statusLineTooLong(limit: limits.firstLineBytes)
-        case .line(let range): return try StatusLine(bytes, range)
-        }
     }
 }
 
