@@ -42,9 +42,9 @@ final class FrameObserver {
     /// Set while libnghttp2 reads or writes.
     var listener: (any HTTP2Listener)?
 
-    init(limits: HTTPLimits, spares: SpareContent) {
+    init(limits: HTTPLimits, spares: SpareContent, _ fields: SpareFields) {
         self.spares = spares
-        block = HeadBuilder(within: HeadLimits(limits))
+        block = HeadBuilder(within: HeadLimits(limits), in: fields)
     }
 
     func beginReading(at now: Instant) {

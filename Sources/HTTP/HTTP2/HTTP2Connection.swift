@@ -29,8 +29,8 @@ package final class HTTP2Connection {
     private var hasFailed: Bool = false
 
     /// `nil` without memory.
-    package init?(limits: HTTPLimits, spares: SpareContent) {
-        observer = FrameObserver(limits: limits, spares: spares)
+    package init?(limits: HTTPLimits, spares: SpareContent, _ fields: SpareFields) {
+        observer = FrameObserver(limits: limits, spares: spares, fields)
         var options: OpaquePointer?
         guard nghttp2_option_new(&options) == 0 else { return nil }
         defer { nghttp2_option_del(options) }

@@ -314,6 +314,25 @@ package struct HeaderFields: Sendable {
     }
 }
 
+/// The buffers of heads that have been served, for the next heads on the same loop.
+///
+/// A buffer that is still shared is copied before its first change, so its reader keeps its bytes.
+package final class SpareFields {
+    /// The memory of a larger crowd goes back to the system.
+    private static let limit: Int = 256
+
+    private var spares: [HeaderFields] = []
+
+    package init() {}
+
+    /// The result may have the fields of its last head, until `removeAll`.
+    package func take() -> HeaderFields { spares.popLast() ?? HeaderFields() }
+
+    package func keep(_ head: consuming Head) {
+        if spares.count < Self.limit, head.fields.isWorthKeeping { spares.append(head.fields) }
+    }
+}
+
 private var entryBytes: Int { MemoryLayout<HeaderFields.Entry>.stride }
 private var layoutBytes: Int { MemoryLayout<Head.Layout>.stride }
 private var tailBytes: Int { MemoryLayout<HeaderFields.Summary>.stride &+ layoutBytes }

@@ -128,7 +128,7 @@ package enum HTTPMethod: Hashable, Sendable {
     }
 
     /// Stands for the method in a head's buffer; `nil` for `other`.
-    var number: UInt8? {
+    package var number: UInt8? {
         switch self {
         case .get: 0
         case .head: 1

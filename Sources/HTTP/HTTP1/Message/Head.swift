@@ -149,6 +149,17 @@ package struct Head: Sendable {
 
     package var path: String { text(fields.layout.targetStart, fields.layout.pathEnd) }
 
+    /// Compares the path without making a text of it.
+    package func hasPath(_ text: String) -> Bool {
+        Int(fields.layout.pathEnd - fields.layout.targetStart) == text.utf8.count
+            && targetBegins(with: text)
+    }
+
+    package func targetBegins(with text: String) -> Bool {
+        let target: Span<UInt8> = fields.storage.span.extracting(targetRange)
+        return text.withBytes { target.extracting(first: $0.count).equals($0) }
+    }
+
     /// The query without its question mark.
     package var query: String? {
         let (mark, end): (UInt32, UInt32) = (fields.layout.pathEnd, fields.layout.targetEnd)

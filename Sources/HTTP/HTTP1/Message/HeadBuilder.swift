@@ -29,6 +29,7 @@ package struct HeadBuilder {
     }
 
     private let limits: HeadLimits
+    private let spares: SpareFields
     private var fields = HeaderFields()
     private var section = FieldSection()
     // Ranges of the storage of `fields`.
@@ -44,13 +45,15 @@ package struct HeadBuilder {
     /// What HTTP/1.1 finds wrong with a field; it would first look at the request line.
     private var fault: HTTPFault?
 
-    package init(within limits: HeadLimits) { self.limits = limits }
+    package init(within limits: HeadLimits, in spares: SpareFields = SpareFields()) {
+        (self.limits, self.spares) = (limits, spares)
+    }
 
     /// Forgets the block, and keeps the memory of its cookies for the next one.
     package mutating func reset() {
         var spare: [UInt8] = exchange(&cookies, with: [])
         spare.removeAll(keepingCapacity: spare.capacity <= 1_024)
-        self = HeadBuilder(within: limits)
+        self = HeadBuilder(within: limits, in: spares)
         cookies = spare
     }
 
@@ -70,7 +73,7 @@ package struct HeadBuilder {
         if count > limits.fields { fail(.refused(.tooManyFields(limit: limits.fields))) }
         if size > room { fail(.refused(.fieldsTooLarge(limit: limits.fieldBytes))) }
         guard case .none = failure else { return count <= 2 * limits.fields && size <= 2 * room }
-        if fields.storage.isEmpty { fields.reserve(768, fields: FieldSection.usualCount) }
+        if fields.storage.isEmpty { takeBuffer() }
         if isCookie {
             if continuesLine, !value.isEmpty { cookies.append("; ") }
             cookies.append(contentsOf: value)
@@ -86,6 +89,12 @@ package struct HeadBuilder {
             fail(.malformed)
         }
         return true
+    }
+
+    private mutating func takeBuffer() {
+        fields = spares.take()
+        fields.removeAll()
+        fields.reserve(768, fields: FieldSection.usualCount)
     }
 
     private mutating func fail(_ cause: Failure) { failure = failure ?? cause }

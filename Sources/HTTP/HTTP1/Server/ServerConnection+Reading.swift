@@ -60,10 +60,12 @@ extension ServerConnection {
     }
 
     /// Continues with the head at the start of `bytes`; `nil` until it is complete.
-    mutating func parseHead(_ bytes: borrowing Span<UInt8>, at now: Instant) throws(HTTPFault)
-        -> (head: Head, byteCount: Int)?
-    {
-        var parser = HeadParser()
+    mutating func parseHead(
+        _ bytes: borrowing Span<UInt8>,
+        in spare: consuming HeaderFields = HeaderFields(),
+        at now: Instant
+    ) throws(HTTPFault) -> (head: Head, byteCount: Int)? {
+        var parser = HeadParser(in: spare)
         if reading.isEmpty { since = now } else { swap(&parser, &reading[0].parser) }
         var isWhole: Bool = false
         // Most heads come in one piece, and leave no progress to keep.

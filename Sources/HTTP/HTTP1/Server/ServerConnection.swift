@@ -103,8 +103,10 @@ package struct ServerConnection: ~Copyable, Sendable {
 
     // MARK: Input
 
+    /// - `spare`: lends its buffer to a head with which the bytes begin.
     package mutating func receive(
         _ bytes: borrowing Span<UInt8>,
+        in spare: consuming HeaderFields = HeaderFields(),
         at now: Instant
     ) -> ServerEffect {
         guard phase != .closing, phase != .closed, !bytes.isEmpty else { return .wait }
@@ -119,7 +121,7 @@ package struct ServerConnection: ~Copyable, Sendable {
         }
         // Most heads come whole, and are read where they lie.
         do throws(HTTPFault) {
-            let found = try parseHead(bytes, at: now)
+            let found = try parseHead(bytes, in: spare, at: now)
             let rest: Span<UInt8> = bytes.extracting(droppingFirst: found?.byteCount ?? 0)
             if !rest.isEmpty { input.append(contentsOf: rest) }
             return found.map { begin($0.head, at: now) } ?? .wait

@@ -34,6 +34,9 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     /// RFC 9113 §8.1 allows a reset at once, but curl 7.88 then loses the response.
     private static let discardTime: Duration = .seconds(1)
 
+    /// The most closed streams that are kept.
+    private static let spareLimit: Int = 8
+
     let socket: ClientSocket
     let server: ServerLoop
     let connection: HTTP2Connection
@@ -48,6 +51,8 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     private(set) var isNew: Bool = true
     let source: RequestSource
     private var streams = StreamTable<HTTP2Stream>()
+    /// Closed streams, for the next requests.
+    private var spareStreams: [HTTP2Stream] = []
     /// The streams that have something to tell their listeners.
     private var listed: [HTTP2Stream] = []
     /// Rare work that waits until libnghttp2 has returned.
@@ -68,7 +73,8 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         guard
             let connection = HTTP2Connection(
                 limits: server.limits.values,
-                spares: server.spareContent
+                spares: server.spareContent,
+                server.spareFields
             )
         else { return nil }
         self.socket = socket
@@ -301,6 +307,7 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     }
 
     private func closeStreams(_ departure: ClientEnd) {
+        spareStreams = []
         for stream in exchange(&streams, with: StreamTable()).all { stream.close(departure) }
     }
 
@@ -315,7 +322,8 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
 
 extension HTTP2Session: HTTP2Listener {
     func receive(_ head: Head, hasBody: Bool, on id: StreamID) {
-        let stream = HTTP2Stream(id, head, hasBody: hasBody, of: self)
+        let stream: HTTP2Stream = spareStreams.popLast() ?? HTTP2Stream(of: self)
+        stream.open(id, head, hasBody: hasBody)
         streams.add(stream, as: id)
         stream.list()
     }
@@ -350,8 +358,15 @@ extension HTTP2Session: HTTP2Listener {
 
     func noteClose(of id: StreamID, isCancelled: Bool) {
         if !discarded.isEmpty { discarded[id] = nil }
-        streams.remove(id)?.noteClose(isCancelled ? .cancelled : .malformed)
         lastStream = now
+        guard var stream = streams.remove(id) else { return }
+        stream.noteClose(isCancelled ? .cancelled : .malformed)
+        // A listener that still has the stream must not reach the next request through it.
+        guard isKnownUniquelyReferenced(&stream), spareStreams.count < Self.spareLimit else {
+            return
+        }
+        stream.clear()
+        spareStreams.append(stream)
     }
 
     func noteRefusal(of request: RequestSummary, _ cause: StreamReset) {

@@ -30,7 +30,7 @@ final class RequestCounter {
         }
     }
 
-    /// The names of the methods; the last one stands for all others.
+    /// The names of the methods by their `number`; the last one stands for all others.
     private static let methods: [String] = [
         "GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "other",
     ]
@@ -60,7 +60,8 @@ final class RequestCounter {
     /// Counts a complete request; `method` is `nil` if it is malformed.
     func begin(_ route: Int, _ method: HTTPMethod?, at now: Instant) -> Measured {
         inFlight += 1
-        return Measured(route: route, method: Self.index(of: method), began: now)
+        let index: Int = method?.number.map(Int.init) ?? Self.methods.count - 1
+        return Measured(route: route, method: index, began: now)
     }
 
     func end(_ request: Measured, _ status: HTTPStatus, at now: Instant) {
@@ -79,19 +80,6 @@ final class RequestCounter {
         guard statuses.count < Self.statusLimit - 1 else { return statuses.count }
         statuses.append(status.code)
         return statuses.count - 1
-    }
-
-    private static func index(of method: HTTPMethod?) -> Int {
-        switch method {
-        case .get: 0
-        case .head: 1
-        case .post: 2
-        case .put: 3
-        case .patch: 4
-        case .delete: 5
-        case .options: 6
-        case .other, nil: 7
-        }
     }
 
     /// Adds all numbers to `sum`; `routes` are the names of the routes.

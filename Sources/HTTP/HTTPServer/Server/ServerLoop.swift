@@ -38,6 +38,8 @@ final class ServerLoop {
     /// `nil` if requests are routed.
     let sole: SoleHandler?
     let spareContent = SpareContent()
+    /// For the heads that arrive at a listener with one handler.
+    let spareFields = SpareFields()
     /// Sessions with a parked request or a stream, by topic.
     var waiting: [TopicWaiters] = []
     var round = WakeQueue()

@@ -122,6 +122,7 @@ extension Session: Client, TurnHandler {
     @discardableResult
     private func endExchange() -> RequestMetadata? {
         exchange = nil
+        if let head = exchangeMetadata?.unrouted { server.spareFields.keep(head) }
         return exchangeMetadata.take()
     }
 }

@@ -154,7 +154,7 @@ final class Session: ServedConnection, DeadlineHandler {
         // A head that was admitted for one certificate may be refused to another.
         guard socket.certificate == nil, let known = server.recentHead(of: bytes) else {
             connection.borrow(from: &server.buffers)
-            return pump(connection.receive(bytes, at: now))
+            return pump(connection.receive(bytes, in: server.spareFields.take(), at: now))
         }
         let effect = connection.receive(
             bytes,

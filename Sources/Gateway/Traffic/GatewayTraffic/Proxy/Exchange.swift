@@ -153,7 +153,7 @@ final class Exchange {
         state.ingress?.record.bytesOut = content.count
         state.answered = state.client.take()
         client.respond(head, content: content)
-        pool.takeBack(head.fields)
+        pool.spareFields.keep(head)
     }
 
     /// Passes on a head whose content follows.
@@ -241,7 +241,7 @@ final class Exchange {
         endAttempt()
         let unsent: Int = state.download?.close() ?? 0
         state.ingress?.finish(withoutBytes: unsent)
-        if let head = state.head.take() { pool.takeBack(head.fields) }
+        if let head = state.head.take() { pool.spareFields.keep(head) }
         state = ExchangeState()
         pool.takeBack(self)
     }
@@ -322,7 +322,7 @@ extension Exchange: UpstreamListener, DeadlineHandler {
 
     func upstreamSent(_ head: Head, body: BodyLength?) {
         let reader: StreamEnding.Client? = head.isStream ? state.head.map { .init(of: $0) } : nil
-        state.use?.withhold(head, body, in: pool.spareFields(), for: reader, at: loop.now)
+        state.use?.withhold(head, body, in: pool.spareFields.take(), for: reader, at: loop.now)
     }
 
     func upstreamSent(_ content: borrowing Span<UInt8>) {

@@ -12,7 +12,8 @@ final class ExchangePool: LoopGuest {
 
     private(set) var all: [Exchange?] = []
     private var free: [Int] = []
-    private var buffers: [HeaderFields] = []
+    /// For the copies of heads; see `Head.passedOn`.
+    let spareFields = SpareFields()
     private let loop: EventLoop
 
     private init(on loop: EventLoop) { self.loop = loop }
@@ -42,14 +43,6 @@ final class ExchangePool: LoopGuest {
         guard exchange.number < all.count else { return }
         if free.count >= Self.spareLimit { all[exchange.number] = nil }
         free.append(exchange.number)
-    }
-
-    /// Fields whose buffer can take the copy of a head; see `HeaderFields.passedOn`.
-    func spareFields() -> HeaderFields { buffers.popLast() ?? HeaderFields() }
-
-    /// Keeps the buffer of a head that has been sent; one that is still shared is copied when used.
-    func takeBack(_ fields: consuming HeaderFields) {
-        if buffers.count < Self.spareLimit, fields.isWorthKeeping { buffers.append(fields) }
     }
 
     func loopEnds() { (all, free) = ([], []) }

@@ -89,7 +89,7 @@ package final class RequestProxy: Sendable {
             switch entrance {
             case .site(let view):
                 (head, key) = (
-                    try view.pass(request, in: pool.spareFields()), view.key(of: request)
+                    try view.pass(request, in: pool.spareFields.take()), view.key(of: request)
                 )
             case .api(let view): (head, key) = (try view.pass(request), view.key(of: request))
             }

@@ -24,6 +24,10 @@ final class ChallengeFiles: Sendable {
         path.hasPrefix(folder) && Challenge.isToken(token(in: path))
     }
 
+    static func isChallenge(_ head: borrowing Head) -> Bool {
+        head.targetBegins(with: folder) && isChallenge(head.path)
+    }
+
     static func token(in path: String) -> String {
         String(decoding: path.utf8.dropFirst(folder.utf8.count), as: UTF8.self)
     }

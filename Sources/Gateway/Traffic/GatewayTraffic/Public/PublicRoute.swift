@@ -168,18 +168,17 @@ package final class PublicRoute: Sendable {
         -> StreamedReply
     {
         let rules: Rules = rules.withLock { $0 }
-        let path: String = request.path
-        if path == rules.settings.readyPath {
+        if let path = rules.settings.readyPath, request.head.hasPath(path) {
             return .now(.bare(isReady ? .ok : .serviceUnavailable))
         }
-        let isChallenge: Bool = ChallengeFiles.isChallenge(path)
+        let isChallenge: Bool = ChallengeFiles.isChallenge(request.head)
         if isChallenge, let reply = challenge(request, client, rules.settings) { return reply }
         guard let (host, site) = rules.sites.site(of: request.head.fields) else {
             // A browser reuses a connection for each host of its certificate, until it gets 421.
             let status: HTTPStatus = request.isHTTP2 ? HTTPStatus(421) : .notFound
             return answer(request, rules.strangers, .bare(status), error: "not-found")
         }
-        let found: SiteRoute? = site.route(to: path)
+        let found: SiteRoute? = site.route(to: request.path)
         let view: SiteView = (found ?? site.whole).view(
             isSecure: rules.settings.proxies.isSecure(request)
         )
@@ -188,8 +187,9 @@ package final class PublicRoute: Sendable {
         }
         guard let route = found else { return reply(.bare(.badRequest), error: "bad-request") }
         let upgrade: SecureRedirect? = isChallenge ? nil : redirect
-        guard route.service != nil, path != "*" else {
-            guard site.isRedirected, path != "*", let target = rules.settings.redirect(of: host)
+        let namesPath: Bool = !request.head.hasPath("*")
+        guard route.service != nil, namesPath else {
+            guard site.isRedirected, namesPath, let target = rules.settings.redirect(of: host)
             else { return reply(.bare(.notFound), error: "not-found") }
             return reply(
                 target.response(

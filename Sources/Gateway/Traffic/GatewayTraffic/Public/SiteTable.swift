@@ -148,8 +148,9 @@ struct SiteTable: Sendable {
         ///
         /// The path goes to the application as it is. So it must have the same prefix for a server
         /// that takes it literally, and for one that decodes and tidies all it can.
-        func route(to path: String) -> SiteRoute? {
+        func route(to path: @autoclosure () -> String) -> SiteRoute? {
             guard routes.count > 1 else { return routes[0] }
+            let path: String = path()
             let route: SiteRoute = routes.first { ProxyPath.isBelow(path, $0.prefix) } ?? whole
             guard route.key != nil, hasGuardedPrefix || LoosePath.mayDiffer(from: path) else {
                 return route
