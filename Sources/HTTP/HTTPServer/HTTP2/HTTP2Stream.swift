@@ -22,7 +22,7 @@ final class HTTP2Stream: Client {
         var isNew: Bool = true
         var metadata = RequestMetadata(id: "")
         var hasPermit: Bool = false
-        /// Set from the admission until the response has ended or the client has gone; has a permit.
+        /// Set from the admission until the response has ended or the client has gone.
         var exchange: StreamedRequest?
 
         /// The part of the body that the handler has not got, and its end.
@@ -34,14 +34,14 @@ final class HTTP2Stream: Client {
         var extraWindow: Int = 0
         /// When the client last sent a byte of the body, or was asked for one.
         var lastContent: Instant = .origin
-        /// When any upload of the connection last got a byte, as of the last check of the deadlines.
+        /// When any upload of the connection last got a byte, as of the last look at deadlines.
         var lastTurn: Instant = .origin
         /// Bytes of the response that are in no frame yet, and since when none has gone.
         var unsent: Int = 0
         var lastSent: Instant = .origin
         var isReset: Bool = false
         var isListed: Bool = false
-        /// What the listener has not heard yet: the bytes that have gone, and the end of the stream.
+        /// What the listener has not heard yet: the bytes that have gone, and the stream's end.
         var taken: Int = 0
         var closing: ClientEnd?
     }

@@ -141,9 +141,9 @@ import Testing
         ("unknown-service", true), ("no-healthy-instance", true), ("proxy-not-allowed", true),
     ])
     func `a refusal is a failure unless the client has caused it`(code: String, fails: Bool) {
-        var record = RequestRecord(.connection(from: .unix(path: "")))
-        record.words.error = code
-        #expect((record.failure != nil) == fails)
+        var outcome = RequestOutcome()
+        outcome.words.error = code
+        #expect((outcome.failure != nil) == fails)
     }
 
     @Test func `any text gives one line of JSON in printable ASCII`() throws {
@@ -151,9 +151,9 @@ import Testing
         for count in 0..<300 {
             let bytes = (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
             let text = String(decoding: bytes, as: UTF8.self) + "😀\"\\\n"
-            var (record, line) = (RequestRecord(.connection(from: .unix(path: ""))), [UInt8]())
-            record.words.error = text
-            format.append(record, at: 0, to: &line)
+            var (outcome, line) = (RequestOutcome(), [UInt8]())
+            outcome.words.error = text
+            format.append(AccessRecord(outcome), at: 0, to: &line)
             #expect(line.dropLast().allSatisfy { (0x20..<0x7F).contains($0) } && line.count < 512)
             let fields = try JSONSerialization.jsonObject(with: Data(line)) as? [String: Any]
             let read = try #require(fields?["error"] as? String)
@@ -164,13 +164,13 @@ import Testing
     @Test(arguments: ["x", "\"", "😀"])
     func `the longest line fits into one write to a pipe`(character: String) throws {
         let text = String(repeating: character, count: 2_000)
-        var (record, line) = (RequestRecord(.connection(from: .unix(path: ""))), [UInt8]())
-        (record.words.error, record.words.retriedAfter) = (text, text)
-        (record.instance, record.words.reason) = (
+        var (outcome, line) = (RequestOutcome(), [UInt8]())
+        (outcome.words.error, outcome.words.retriedAfter) = (text, text)
+        (outcome.instance, outcome.words.reason) = (
             TrafficSeries(TrafficKey(.upstream, InstanceKey(text))), FailureReason(text)
         )
         var format = AccessLineFormat()
-        format.append(record, at: 0, to: &line)
+        format.append(AccessRecord(outcome), at: 0, to: &line)
         let fields = try JSONSerialization.jsonObject(with: Data(line)) as? [String: Any]
         for name in ["reason", "repeatedAfter"] {
             #expect((fields?[name] as? String)?.hasSuffix(character + "…") == true)
@@ -181,9 +181,15 @@ import Testing
     @Test func `the writer is woken once for a batch, and each line is written or lost`() {
         let (log, wakes) = (AccessLog(limitBytes: 1_000), Counted())
         log.connect { if $0 == .linesWait { wakes.add(1) } }
-        for _ in 0..<100 { log.add(RequestRecord(.connection(from: .unix(path: "")))) }
+        for _ in 0..<100 { log.add(AccessRecord(RequestOutcome())) }
         #expect(wakes.value == 1 && log.lost > 80)
         log.drain { $0.startIndex == 0 ? $0.firstIndex(of: 0x0A).map { $0 + 1 } : nil }
         #expect(log.written == 1 && log.lost == 99)
+    }
+}
+
+extension AccessRecord {
+    fileprivate init(_ outcome: RequestOutcome) {
+        self.init(subject: .connection(from: .unix(path: "")), outcome: outcome)
     }
 }

@@ -15,7 +15,7 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
     private let connections: ForwardedConnections
     private var caller: String = ""
     /// Held until the end, so that a drain waits for the connection.
-    private var request: Application.OpenRequest?
+    private var request: Application.Admission?
     private var permit: StreamLimit.Permit?
     /// The addresses of the application that have not been tried.
     private var addresses: [SocketAddress] = []
@@ -41,7 +41,7 @@ final class ForwardEgress: ForwardEnd, ApplicationUser {
         forwarder.traffic.loops.add(loop)
         do throws(ProxyRefusal) {
             guard let target else { throw ProxyRefusal(.invalidRequest, "The call is malformed.") }
-            let request: Application.OpenRequest = try forwarder.services.admit(
+            let request: Application.Admission = try forwarder.services.admit(
                 caller,
                 to: target,
                 speaksHTTP: false

@@ -27,7 +27,8 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
     private let forwarder: Forwarder
     private let connections: ForwardedConnections
     private let key: Affinity?
-    private var record: RequestRecord
+    private let client: SocketAddress
+    private var outcome: RequestOutcome
     private var history = AttemptHistory(.other, targetHash: 0)
     private var current: (attempt: ServiceRoute.Attempt, call: CallHandle)?
     private let route: ServiceRoute
@@ -55,8 +56,8 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         handle = ForwardHandle(remote: connections.loop.remote)
         route = forwarder.traffic.route(to: forward.service)
         key = forwarder.traffic.affinity(of: client, forwardedTo: forward.service)
-        record = RequestRecord(.connection(from: client))
-        record.service = route.series
+        outcome = RequestOutcome(service: route.series)
+        self.client = client
     }
 
     func start(_ socket: consuming StreamSocket) {
@@ -85,7 +86,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
             let hasTCP: Bool = service.instances.contains { $0.offer.scheme == .tcp }
             throw hasTCP ? .noHealthyInstance(service) : .notForwarded(service.name)
         } catch {
-            let waited: Duration = loop.now - record.start
+            let waited: Duration = loop.now - outcome.start
             guard
                 waited < Self.searchTime && expectsInstance(in: catalog)
                     || waited < Roster.restartLimit
@@ -109,8 +110,8 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
     }
 
     private func call(_ attempt: ServiceRoute.Attempt) {
-        record.attempts += 1
-        record.instance = attempt.target.series
+        outcome.attempts += 1
+        outcome.instance = attempt.target.series
         let listener: CallListener = handle.listener(attempt: attempt.number)
         let isLocal: Bool = attempt.target.isLocal
         current = (
@@ -168,7 +169,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
                 isTCP: true
             )
         else { return false }
-        record.noteRetry(after: problem, forwarder.monitor)
+        outcome.noteRetry(after: problem, forwarder.monitor)
         endAttempt(hasFailed: true)
         call(next)
         return true
@@ -200,7 +201,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         case .body, .taken, .stopped: return
         }
         guard !move(after: problem) else { return }
-        guard isAbsence, loop.now - record.start < Roster.restartLimit,
+        guard isAbsence, loop.now - outcome.start < Roster.restartLimit,
             roster.isRestarting(attempt.member)
         else { return refuse(problem) }
         endAttempt(hasFailed: false)
@@ -216,7 +217,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         member = attempt.member
         if let other = localEnd?.pump { pump?.pair(with: other) }
         connections.watch(attempt.member)
-        record.respond(attemptedAt: attempt.start, isStream: true, forwarder.monitor)
+        outcome.respond(attemptedAt: attempt.start, isStream: true, forwarder.monitor)
         var reader = PostgresCancelReader()
         pump?.observer = { [weak self] bytes in
             let result: PostgresCancelReader.Result = reader.read(bytes)
@@ -232,7 +233,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
                 current = nil
                 route.end(attempt, hasFailed: false)
                 close()
-            case .socketFailed: abort(RequestRecord.clientLeft)
+            case .socketFailed: abort(RequestOutcome.clientLeft)
             case .callFailed: abort("connection-reset")
             }
         }
@@ -255,13 +256,13 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
 
     private func refuse(_ problem: Problem) {
         forwarder.refused(at: forward, problem)
-        record.fail(with: problem)
+        outcome.fail(with: problem)
         endAttempt(hasFailed: true)
         abort(problem.body.code)
     }
 
     func abort(_ code: String) {
-        record.words.error = code
+        outcome.words.error = code
         endAttempt(hasFailed: false)
         close()
     }
@@ -275,10 +276,10 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
 
     private func close() {
         guard connections.remove(handle) else { return }
-        record.bytesIn = pump?.bytesRead ?? 0
-        record.bytesOut = pump?.bytesWritten ?? 0
+        outcome.bytesIn = pump?.bytesRead ?? 0
+        outcome.bytesOut = pump?.bytesWritten ?? 0
         pump.take()?.stop()
-        forwarder.monitor.note(record)
+        forwarder.monitor.note(outcome, of: .connection(from: client))
     }
 }
 

@@ -111,7 +111,7 @@ final class Application: Sendable {
     }
 
     /// Counts a request to the application as open, for as long as this exists.
-    struct OpenRequest: ~Copyable, Sendable {
+    struct Admission: ~Copyable, Sendable {
         let application: Application
 
         init(at application: Application) {
@@ -127,7 +127,7 @@ final class Application: Sendable {
     }
 }
 
-/// An object on a loop that may have an `Application.OpenRequest`.
+/// An object on a loop that may have an `Application.Admission`.
 protocol ApplicationUser: AnyObject {
     /// `nil` unless it has one at this application.
     func use(of application: Application) -> Application.Use?

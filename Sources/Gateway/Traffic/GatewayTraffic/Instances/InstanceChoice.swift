@@ -85,10 +85,10 @@ final class AdmissionCache: Sendable {
         Entry(application: application, version: version.load(ordering: .sequentiallyConsistent))
     }
 
-    func request(at instance: RouteInstance) -> Application.OpenRequest? {
+    func request(at instance: RouteInstance) -> Application.Admission? {
         guard let entry = instance.admission.withLock({ $0 }), holds(entry) else { return nil }
         // Counted first: a change either sees the request, or the request sees the change.
-        let request = Application.OpenRequest(at: entry.application)
+        let request = Application.Admission(at: entry.application)
         guard holds(entry) else { return nil }
         return request
     }

@@ -302,18 +302,18 @@ package final class LocalServices: NodeFeature {
         speaksHTTP: Bool,
         noting instance: RouteInstance? = nil
     )
-        throws(ProxyRefusal) -> Application.OpenRequest
+        throws(ProxyRefusal) -> Application.Admission
     {
         let service: ServiceName = target.service
         var entry: AdmissionCache.Entry?
         var access: ServiceAccess?
         // The request is counted under the lock, so that no drain and no new rule can miss it.
-        let request: Application.OpenRequest? = state.withLock { state in
+        let request: Application.Admission? = state.withLock { state in
             access = state.access
             let choice = state.table.application(for: service, target.id, speaksHTTP: speaksHTTP)
             guard let (chosen, isCertain) = choice else { return nil }
             if isCertain { entry = admissions.entry(for: chosen) }
-            return Application.OpenRequest(at: chosen)
+            return Application.Admission(at: chosen)
         }
         guard let access else {
             throw ProxyRefusal(.unreachable, "It is starting; try again.")

@@ -20,7 +20,7 @@ struct ApplicationUse: ~Copyable {
     private let backend: ProxyBackend
     private let streams: StreamLimit.Share
     /// `nil` without an instance.
-    private let open: Application.OpenRequest?
+    private let open: Application.Admission?
     private var permit: StreamLimit.Permit?
     /// How the application and the client see its address; `nil` behind a public listener.
     @Rare private var addresses: ApplicationAddress?
@@ -37,7 +37,7 @@ struct ApplicationUse: ~Copyable {
     /// `nil` unless the response is a stream that a drain may end.
     private(set) var ending: StreamEnding?
 
-    init(_ request: consuming Application.OpenRequest, for caller: String) {
+    init(_ request: consuming Application.Admission, for caller: String) {
         self.caller = caller
         backend = request.application.backend
         streams = request.application.streams

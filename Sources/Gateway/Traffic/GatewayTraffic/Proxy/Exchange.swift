@@ -139,7 +139,7 @@ final class Exchange {
     private func client(for head: inout Head) -> (any Client)? {
         guard let client = state.client, client.departure == nil else {
             let departure: ClientEnd? = state.client?.departure
-            if departure != nil { state.ingress?.record.leave(departure) }
+            if departure != nil { state.ingress?.outcome.leave(departure) }
             finish()
             return nil
         }
@@ -150,7 +150,7 @@ final class Exchange {
 
     private func respond(_ head: consuming Head, content: borrowing Span<UInt8>) {
         guard let client = client(for: &head) else { return }
-        state.ingress?.record.bytesOut = content.count
+        state.ingress?.outcome.bytesOut = content.count
         state.answered = state.client.take()
         client.respond(head, content: content)
         pool.spareFields.keep(head)
@@ -191,7 +191,7 @@ final class Exchange {
     func pass(_ content: borrowing Span<UInt8>) {
         guard let client = state.client else { return }
         let index: Int? = state.closeFrame?.place(inServers: content)
-        state.ingress?.record.bytesOut += index ?? content.count
+        state.ingress?.outcome.bytesOut += index ?? content.count
         client.write(content.extracting(first: index ?? content.count))
         if index != nil { endStream(withCloseFrame: true) }
     }
@@ -262,7 +262,7 @@ extension Exchange: ClientListener {
 
     func clientSent(_ content: [UInt8]) {
         guard state.reply != .over else { return }
-        state.ingress?.record.bytesIn += content.count
+        state.ingress?.outcome.bytesIn += content.count
         guard state.body.take(content.count) else {
             return refuse(.server(ServerProblem(state.body.excess)))
         }
@@ -272,7 +272,7 @@ extension Exchange: ClientListener {
     }
 
     func clientPassed(_ count: Int) {
-        state.ingress?.record.bytesIn += count
+        state.ingress?.outcome.bytesIn += count
         state.transport?.passed(count)
     }
 
@@ -291,7 +291,7 @@ extension Exchange: ClientListener {
         case .upgraded, .events: endStream(withCloseFrame: state.closeFrame?.want() == true)
         case .awaited, .begun, .over:
             let isAwaited: Bool = state.body.isAwaited
-            state.ingress?.record.isClientsFault = isAwaited
+            state.ingress?.outcome.isClientsFault = isAwaited
             fail(.overdue)
         }
     }
@@ -332,7 +332,7 @@ extension Exchange: UpstreamListener, DeadlineHandler {
     }
 
     func upstreamPassed(_ count: Int) {
-        state.ingress?.record.bytesOut += count
+        state.ingress?.outcome.bytesOut += count
         state.client?.passed(count)
     }
 

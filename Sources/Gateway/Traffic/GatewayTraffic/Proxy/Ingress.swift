@@ -33,7 +33,7 @@ struct Ingress: ~Copyable {
     private let request: Request
     private let destination: RequestProxy.Destination
     private let key: Affinity?
-    var record: RequestRecord
+    var outcome: RequestOutcome
     private var permit: StreamLimit.Permit?
     private var ticket: OpenRequests.Ticket?
     private var history: AttemptHistory
@@ -52,7 +52,7 @@ struct Ingress: ~Copyable {
         _ request: consuming Request,
         as head: borrowing Head,
         _ entrance: Entrance,
-        _ record: consuming RequestRecord,
+        _ outcome: consuming RequestOutcome,
         to destination: RequestProxy.Destination,
         key: Affinity?,
         of proxy: RequestProxy
@@ -67,7 +67,7 @@ struct Ingress: ~Copyable {
         history = AttemptHistory(kind, targetHash: head.targetHash)
         self.request = request
         self.entrance = entrance
-        self.record = record
+        self.outcome = outcome
         self.destination = destination
         self.key = key
         self.proxy = proxy
@@ -121,8 +121,8 @@ struct Ingress: ~Copyable {
         let instance: RouteInstance? = attempt?.target
         member = next
         isLocal = (instance?.isLocal ?? roster.isLocal(next)) && proxy.services.proxy != nil
-        record.attempts += 1
-        record.instance =
+        outcome.attempts += 1
+        outcome.instance =
             instance?.series ?? TrafficSeries(TrafficKey(.upstream, InstanceKey(next)))
         return .send
     }
@@ -183,9 +183,9 @@ struct Ingress: ~Copyable {
             endAttempt()
             return .wait
         }
-        record.noteLastAttempt(problem, failure.kind)
-        endAttempt(after: record.isClientsFault ? .final : failure.kind)
-        if failure.isClientsFault, setbacks.doubt == nil { record.isClientsFault = true }
+        outcome.noteLastAttempt(problem, failure.kind)
+        endAttempt(after: outcome.isClientsFault ? .final : failure.kind)
+        if failure.isClientsFault, setbacks.doubt == nil { outcome.isClientsFault = true }
         return giveUp(problem)
     }
 
@@ -204,7 +204,7 @@ struct Ingress: ~Copyable {
         else { return false }
         endAttempt(after: failure)
         if failure.leavesDoubt { setbacks.doubt = problem }
-        record.noteRetry(after: problem, proxy.monitor)
+        outcome.noteRetry(after: problem, proxy.monitor)
         attempt = next
         _ = send(to: next.member)
         return true
@@ -245,14 +245,14 @@ struct Ingress: ~Copyable {
     /// Changes the head for the client, and notes it; from now on the request has no retry.
     mutating func prepare(_ head: inout Head) {
         let status = Int(head.status.code)
-        record.status = status
-        record.respond(attemptedAt: attempt?.start, isStream: head.isStream, proxy.monitor)
+        outcome.status = status
+        outcome.respond(attemptedAt: attempt?.start, isStream: head.isStream, proxy.monitor)
         switch entrance {
         case .site(let view): view.prepare(&head, to: request) { home }
         case .api(let view): head.changeFields { view.prepare(&$0, home: home, relay: relay) }
         }
         (isRepeatable, body) = (false, nil)
-        let (target, now) = (history.target, record.response?.at ?? MonotonicClock.now)
+        let (target, now) = (history.target, outcome.response?.at ?? MonotonicClock.now)
         attempt?.responded(to: target, status: status, at: now)
     }
 
@@ -278,25 +278,24 @@ struct Ingress: ~Copyable {
     mutating func refuse(_ other: Problem?, isAwaited: Bool) -> Response? {
         let problem: Problem = other ?? setbacks.last ?? .server(.shuttingDown)
         proxy.counts.failed.increment()
-        record.fail(with: problem)
+        outcome.fail(with: problem)
         guard isAwaited else { return nil }
         let response: Response = site?.response(for: problem, to: request) ?? problem.response
-        record.status = Int(response.status.code)
+        outcome.status = Int(response.status.code)
         return response
     }
 
     mutating func leave(_ departure: ClientEnd, isFailure: Bool) {
-        guard isFailure else { return record.departure = departure }
+        guard isFailure else { return outcome.departure = departure }
         proxy.counts.failed.increment()
-        record.leave(departure)
+        outcome.leave(departure)
     }
 
     /// `withoutBytes` have been counted as content, and have never left a spool.
     mutating func finish(withoutBytes unsent: Int) {
         endAttempt()
-        record.bytesOut -= unsent
-        if proxy.monitor.isLogging { record.describe(request, at: site) }
-        proxy.monitor.note(record)
+        outcome.bytesOut -= unsent
+        proxy.monitor.note(outcome, of: .request(request, at: site))
     }
 }
 

@@ -66,8 +66,7 @@ package struct ProxyRoute: Sendable {
             do throws(Problem) {
                 return try begin(request, client)
             } catch {
-                let record = RequestRecord(.request(request))
-                return proxy.refuse(record, error, with: error.response)
+                return proxy.refuse(request, at: nil, error, RequestOutcome())
             }
         }
     }

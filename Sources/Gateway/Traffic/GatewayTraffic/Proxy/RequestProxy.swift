@@ -81,7 +81,7 @@ package final class RequestProxy: Sendable {
         let hops = ForwardLimit(request.head, hops: hops(to: destination))
         if case .reached = hops { return .now(ForwardLimit.response(to: request.method)) }
         let site: SiteView? = entrance.site
-        var record: RequestRecord { RequestRecord(service: destination.series, site: tally) }
+        var outcome: RequestOutcome { RequestOutcome(service: destination.series, site: tally) }
         let pool: ExchangePool = .ofThisLoop
         var head: Head
         let key: Affinity?
@@ -94,10 +94,7 @@ package final class RequestProxy: Sendable {
             case .api(let view): (head, key) = (try view.pass(request), view.key(of: request))
             }
         } catch {
-            var record: RequestRecord = record
-            record.describe(request, at: site)
-            let response: Response = site?.response(for: error, to: request) ?? error.response
-            return refuse(record, error, with: response)
+            return refuse(request, at: site, error, outcome)
         }
         if case .left(let count) = hops { head.changeFields { $0.set("Max-Forwards", "\(count)") } }
         if head.fields.logsInConnection {
@@ -107,13 +104,13 @@ package final class RequestProxy: Sendable {
         }
         var listener: any ClientListener
         if let site, site.policy.buffers, uploads.collects(head, request.head.fields) {
-            listener = hold(head, of: request, at: site, to: destination, key: key, record)
+            listener = hold(head, of: request, at: site, to: destination, key: key, outcome)
         } else {
             let ingress = Ingress(
                 request,
                 as: head,
                 entrance,
-                record,
+                outcome,
                 to: destination,
                 key: key,
                 of: self
@@ -131,13 +128,13 @@ package final class RequestProxy: Sendable {
         at site: SiteView,
         to destination: Destination,
         key: Affinity?,
-        _ record: consuming RequestRecord
+        _ outcome: RequestOutcome
     ) -> HeldUpload {
-        record.describe(request, at: site)
-        return HeldUpload(after: request.fields, site.policy, within: uploads, among: openRequests)
-        { [self, record = consume record] outcome in
-            guard case .collected(let length, let wanted) = outcome else {
-                return note(outcome, in: record)
+        HeldUpload(after: request.fields, site.policy, within: uploads, among: openRequests) {
+            [self] upload in
+            guard case .collected(let length, let wanted) = upload else {
+                noteFailure(upload.ending(outcome), of: request, at: site)
+                return nil
             }
             var head: Head = head
             head.expectsContinue = false
@@ -147,7 +144,7 @@ package final class RequestProxy: Sendable {
                 request,
                 as: head,
                 .site(site),
-                record,
+                outcome,
                 to: destination,
                 key: key,
                 of: self
@@ -177,40 +174,22 @@ package final class RequestProxy: Sendable {
     /// Whether the disk for slow visitors hangs.
     var isBufferHanging: Bool { disk.isHanging }
 
-    /// Counts an upload that reaches no application, and so has no listener.
-    private func note(_ upload: HeldUpload.Outcome, in record: RequestRecord) -> (
-        any ClientListener
-    )? {
-        var record: RequestRecord = record
-        switch upload {
-        case .abandoned(let bytes, let departure):
-            record.leave(departure)
-            record.bytesIn = bytes
-        case .tooLarge(let bytes):
-            record.status = Int(HTTPStatus.contentTooLarge.code)
-            record.words.error = RequestRecord.bodyTooLarge
-            record.bytesIn = bytes
-        case .collected: break
-        }
-        noteFailure(record)
-        return nil
-    }
-
     /// Counts a request that reaches no application, and responds to it.
-    func refuse(_ record: RequestRecord, _ problem: Problem, with response: Response)
+    func refuse(_ request: Request, at site: SiteView?, _ problem: Problem, _ begun: RequestOutcome)
         -> StreamedReply
     {
-        var record: RequestRecord = record
-        record.status = Int(response.status.code)
-        record.fail(with: problem)
-        noteFailure(record)
+        let response: Response = site?.response(for: problem, to: request) ?? problem.response
+        var outcome: RequestOutcome = begun
+        outcome.status = Int(response.status.code)
+        outcome.fail(with: problem)
+        noteFailure(outcome, of: request, at: site)
         return .now(response)
     }
 
-    private func noteFailure(_ record: RequestRecord) {
+    private func noteFailure(_ outcome: RequestOutcome, of request: Request, at site: SiteView?) {
         counts.requests.increment()
         counts.failed.increment()
-        monitor.note(record)
+        monitor.note(outcome, of: .request(request, at: site))
     }
 
     /// Counts one more request against the limit of its service or member.
@@ -230,6 +209,24 @@ package final class RequestProxy: Sendable {
     private func hops(to destination: Destination) -> UInt32 {
         guard case .member(let name) = destination else { return 2 }
         return access.roster.isLocal(name) ? 1 : 2
+    }
+}
+
+extension HeldUpload.Outcome {
+    /// Completes the outcome of a request whose upload reaches no application.
+    fileprivate func ending(_ begun: RequestOutcome) -> RequestOutcome {
+        var outcome: RequestOutcome = begun
+        switch self {
+        case .abandoned(let bytes, let departure):
+            outcome.leave(departure)
+            outcome.bytesIn = bytes
+        case .tooLarge(let bytes):
+            outcome.status = Int(HTTPStatus.contentTooLarge.code)
+            outcome.words.error = RequestOutcome.bodyTooLarge
+            outcome.bytesIn = bytes
+        case .collected: break
+        }
+        return outcome
     }
 }
 

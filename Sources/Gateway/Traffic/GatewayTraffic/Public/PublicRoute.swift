@@ -146,7 +146,9 @@ package final class PublicRoute: Sendable {
         router.problem = { .bare($0.status) }
         router.onEverything("public") { self.serve($0, $1, redirect) }
         router.admission = { self.admits($0) ? nil : .bare(.notFound) }
-        router.whenStreamIsRefused = { [monitor] in monitor.note(RequestRecord($0)) }
+        router.whenStreamIsRefused = { [monitor] in
+            monitor.note(RequestOutcome($0), of: .refusedStream($0))
+        }
         return router
     }
 
@@ -260,7 +262,7 @@ package final class PublicRoute: Sendable {
                 request,
                 view,
                 .bare(.contentTooLarge),
-                error: RequestRecord.bodyTooLarge
+                error: RequestOutcome.bodyTooLarge
             )
         }
         guard let service = route.service else { return .now(.bare(.notFound)) }
@@ -280,10 +282,10 @@ package final class PublicRoute: Sendable {
         _ response: Response,
         error: String?
     ) -> StreamedReply {
-        var record = RequestRecord(request, at: view)
-        record.status = Int(response.status.code)
-        record.words.error = error
-        monitor.note(record)
+        var outcome = RequestOutcome()
+        outcome.status = Int(response.status.code)
+        outcome.words.error = error
+        monitor.note(outcome, of: .request(request, at: view))
         return .now(view.policy.applied(to: response))
     }
 

@@ -8,6 +8,18 @@ import Reactor
 import ServiceRouting
 import TextForms
 
+/// What a line of the access log says; a record is made only while the log is on.
+struct AccessRecord {
+    enum Subject {
+        case request(Request, at: SiteView?)
+        case refusedStream(RefusedStream)
+        case connection(from: SocketAddress)
+    }
+
+    let subject: Subject
+    let outcome: RequestOutcome
+}
+
 /// Writes the lines of the access log (docs/operate/requests.md).
 ///
 /// A line has only printable ASCII, so a visitor's text cannot control a terminal.
@@ -26,23 +38,23 @@ struct AccessLineFormat: Sendable {
     private var scratch: [UInt8] = Array(repeating: 0, count: lineBytes)
 
     /// `clock` is in milliseconds since 1970.
-    mutating func append(_ record: RequestRecord, at clock: Int64, to bytes: inout [UInt8]) {
+    mutating func append(_ record: AccessRecord, at clock: Int64, to bytes: inout [UInt8]) {
         if clock != time.clock { time = (clock, Timestamp.rfc3339(unixMilliseconds: clock)) }
         let at: String = time.text
         scratch.withUnsafeMutableBufferPointer { buffer in
             var line = ShortText(buffer: buffer)
             Self.put(#"{"time":""#, at, &line)
-            Self.put(record, &line)
+            Self.put(record.subject, &line)
+            Self.put(record.outcome, &line)
             line.put("}\n")
             bytes.append(contentsOf: line.written)
         }
     }
 
-    private static func put(_ record: RequestRecord, _ line: inout ShortText) {
-        switch record.words.subject {
-        case nil: break
-        case .request(let request):
-            let client: String = record.words.forwardedClient ?? host(request.client)
+    private static func put(_ subject: AccessRecord.Subject, _ line: inout ShortText) {
+        switch subject {
+        case .request(let request, let site):
+            let client: String = site?.forwardedClient(of: request) ?? host(request.client)
             put(#","client":""#, client, &line, limit: nameBytes)
             put(#","scheme":""#, request.scheme, &line, limit: nameBytes)
             if request.isHTTP2 { line.put(#","protocol":"HTTP/2""#) }
@@ -60,19 +72,24 @@ struct AccessLineFormat: Sendable {
             put(#","client":""#, host(client), &line, limit: nameBytes)
             line.put(#","scheme":"tcp""#)
         }
-        put(#","service":""#, record.service?.key.service.text, &line, limit: nameBytes)
-        put(#","member":""#, record.instance?.key.instance?.member, &line)
-        put(#","instance":""#, record.instance?.key.instance?.id?.text, &line, limit: nameBytes)
-        put(#","status":"#, number: record.status, &line)
-        put(#","error":""#, record.words.error, &line)
-        put(#","clientEnd":""#, record.departure?.rawValue, &line)
-        put(#","reason":""#, record.words.reason?.sentence, &line, limit: reasonBytes)
-        put(#","repeatedAfter":""#, record.words.retriedAfter, &line, limit: reasonBytes)
-        put(#","attempts":"#, number: record.attempts, &line)
-        if let at = record.response?.at { put(#","responseMs":"#, time: at - record.start, &line) }
-        put(#","durationMs":"#, time: MonotonicClock.now - record.start, &line)
-        put(#","bytesIn":"#, number: record.bytesIn, &line)
-        put(#","bytesOut":"#, number: record.bytesOut, &line)
+    }
+
+    private static func put(_ outcome: RequestOutcome, _ line: inout ShortText) {
+        put(#","service":""#, outcome.service?.key.service.text, &line, limit: nameBytes)
+        put(#","member":""#, outcome.instance?.key.instance?.member, &line)
+        put(#","instance":""#, outcome.instance?.key.instance?.id?.text, &line, limit: nameBytes)
+        put(#","status":"#, number: outcome.status, &line)
+        put(#","error":""#, outcome.words.error, &line)
+        put(#","clientEnd":""#, outcome.departure?.rawValue, &line)
+        put(#","reason":""#, outcome.words.reason?.sentence, &line, limit: reasonBytes)
+        put(#","repeatedAfter":""#, outcome.words.retriedAfter, &line, limit: reasonBytes)
+        put(#","attempts":"#, number: outcome.attempts, &line)
+        if let at = outcome.response?.at {
+            put(#","responseMs":"#, time: at - outcome.start, &line)
+        }
+        put(#","durationMs":"#, time: MonotonicClock.now - outcome.start, &line)
+        put(#","bytesIn":"#, number: outcome.bytesIn, &line)
+        put(#","bytesOut":"#, number: outcome.bytesOut, &line)
     }
 
     private static func host(_ address: SocketAddress) -> String {

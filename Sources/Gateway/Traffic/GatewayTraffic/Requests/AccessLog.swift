@@ -46,11 +46,7 @@ package final class AccessLog: Sendable {
         isOn.store(writer != nil, ordering: .relaxed)
     }
 
-    func add(_ record: borrowing RequestRecord) {
-        if isWanted { write(record) }
-    }
-
-    private func write(_ record: RequestRecord) {
+    func add(_ record: AccessRecord) {
         let clock: Int64 = WallClock.microseconds / 1_000
         let call: (writer: Writer?, signal: Signal)? = state.withLock { state in
             guard state.writer != nil else { return nil }

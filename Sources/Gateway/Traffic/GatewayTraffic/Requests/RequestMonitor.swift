@@ -41,7 +41,6 @@ package final class RequestMonitor: NodeFeature {
     }
 
     package var readings: Readings { Readings(Self.metrics, of: self) }
-    var isLogging: Bool { log.isWanted }
     var table: TrafficTable { tallies.withLock { $0 } }
 
     var latestFailures: [FailedRequests.Entry] {
@@ -58,9 +57,9 @@ package final class RequestMonitor: NodeFeature {
     }
 
     /// Takes a request or a connection that has ended.
-    func note(_ record: borrowing RequestRecord) {
-        if !record.isCounted { count(record) }
-        log.add(record)
+    func note(_ outcome: RequestOutcome, of subject: @autoclosure () -> AccessRecord.Subject) {
+        if !outcome.isCounted { count(outcome) }
+        if log.isWanted { log.add(AccessRecord(subject: subject(), outcome: outcome)) }
     }
 
     /// Counts an attempt that has failed, and whose request goes to another instance.
@@ -83,25 +82,25 @@ package final class RequestMonitor: NodeFeature {
         if isFlapping { onset.yield() }
     }
 
-    func count(_ record: borrowing RequestRecord) {
-        guard let service = record.service else { return }
+    func count(_ outcome: borrowing RequestOutcome) {
+        guard let service = outcome.service else { return }
         let now: Instant = MonotonicClock.now
-        let failure: RequestFailure? = record.failure
-        let status: Int = record.status ?? 0
-        let responded: Instant? = record.response?.at
+        let failure: RequestFailure? = outcome.failure
+        let status: Int = outcome.status ?? 0
+        let responded: Instant? = outcome.response?.at
         func result(since start: Instant) -> RequestResult {
             let wait: Int64? = responded.map { $0.nanoseconds - start.nanoseconds }
             return RequestResult(status: status, failure: failure, nanoseconds: wait)
         }
-        let whole: RequestResult = result(since: record.start)
+        let whole: RequestResult = result(since: outcome.start)
         add(whole, to: service, at: now)
-        record.site?.tally.withLock { _ = $0.add(whole, at: now) }
+        outcome.site?.tally.withLock { _ = $0.add(whole, at: now) }
         if let failure {
-            remember(failure, at: (record.instance ?? service).key, for: record.site?.key)
+            remember(failure, at: (outcome.instance ?? service).key, for: outcome.site?.key)
         }
-        guard let instance = record.instance else { return }
+        guard let instance = outcome.instance else { return }
         // The time that another instance has wasted does not count against this one.
-        add(result(since: record.response?.attempt ?? record.start), to: instance, at: now)
+        add(result(since: outcome.response?.attempt ?? outcome.start), to: instance, at: now)
     }
 
     private func add(_ result: RequestResult, to series: TrafficSeries, at now: Instant) {

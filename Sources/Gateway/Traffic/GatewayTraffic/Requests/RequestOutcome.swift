@@ -9,13 +9,7 @@ import Reactor
 import ServiceRouting
 
 /// What became of one request to an application, or of one forwarded connection.
-struct RequestRecord: Sendable {
-    enum Subject: Sendable {
-        case request(Request)
-        case refusedStream(RefusedStream)
-        case connection(from: SocketAddress)
-    }
-
+struct RequestOutcome: Sendable {
     /// The error of a client that has not waited for the end of the response.
     static let clientLeft: String = "client-left"
     static let bodyTooLarge: String = "body-too-large"
@@ -24,12 +18,8 @@ struct RequestRecord: Sendable {
         clientLeft, bodyTooLarge, "head-too-large", "invalid-request", "forward-removed",
     ]
 
-    /// What only an error or the access log needs.
+    /// What only an error needs.
     struct Words: Blank, Sendable {
-        /// `nil` until `describe`.
-        var subject: Subject?
-        /// The client's IP address as a trusted proxy has given it.
-        var forwardedClient: String?
         /// The code of the error if the application's response is missing or incomplete.
         var error: String?
         /// Explains `error`, or how the last attempt has failed.
@@ -62,24 +52,9 @@ struct RequestRecord: Sendable {
     var isCounted: Bool = false
 }
 
-extension RequestRecord {
-    init(_ subject: Subject) {
-        self.init()
-        words.subject = subject
-    }
-
-    init(_ request: Request, at site: SiteView) {
-        self.init()
-        describe(request, at: site)
-    }
-
-    mutating func describe(_ request: Request, at site: SiteView?) {
-        words.subject = .request(request)
-        words.forwardedClient = site?.forwardedClient(of: request)
-    }
-
+extension RequestOutcome {
     init(_ stream: RefusedStream) {
-        self.init(.refusedStream(stream))
+        self.init()
         status = stream.status.map { Int($0.code) }
         words.error = "stream-refused"
         words.reason = FailureReason(stream.sentence)
