@@ -24,6 +24,11 @@ import Testing
         #expect(QueueScenario.run(seed: seed).violations == [])
     }
 
+    /// A new first holder gives up for its slow disk, with a late answer in its last commit.
+    @Test(.longerWhenAsked) func `the last commit of a slow holder does not stop the others`() {
+        #expect(QueueScenario.run(seed: 2_411).violations == [])
+    }
+
     @Test func `the check notices a planted loss`() {
         let violations = QueueScenario.run(seed: 3, plantsLoss: true).violations
         #expect(violations.contains { $0.hasSuffix("is lost") })

@@ -272,16 +272,9 @@ final class JobDriver: Sendable {
 
     /// - `wait`: for the disk; `nil` if nothing was written.
     private func complete(_ step: Step, afterWaiting wait: Duration?) {
-        let (run, isStopped) = mailbox.withLock { ($0.run, $0.health.isStopped) }
-        var higherRun: UInt64?
+        let (run, wasStopped) = mailbox.withLock { ($0.run, $0.health.isStopped) }
         for output in step.outputs {
-            switch output {
-            case .reply(_, let ticket), .answer(_, let ticket): resume(ticket, with: output)
-            case .call(let call, let member):
-                if !isStopped { Task { await self.call(member, with: call, in: run) } }
-            case .damage(let id, let queue): tell(.damage(id, queue: queue))
-            case .outrun(let run): higherRun = run
-            }
+            if case .reply(_, let ticket) = output { resume(ticket, with: output) }
         }
         mailbox.withLock { mailbox in
             mailbox.isIdle = step.isIdle
@@ -289,7 +282,19 @@ final class JobDriver: Sendable {
             if let rest = step.rest, rest <= .zero { mailbox.isWoken = true }
         }
         let commit = DiskHealth.Commit(wait: wait, room: step.room, held: step.held)
-        changeHealth(above: higherRun) { $0.note(commit, otherHolders: $1, at: $2) }
+        changeHealth { $0.note(commit, otherHolders: $1, at: $2) }
+        // A late word of a holder that has just given up would make the others await its return.
+        let isSilent: Bool = wasStopped || mailbox.withLock(\.health.isStopped)
+        for output in step.outputs {
+            switch output {
+            case .reply: break
+            case .answer(_, let ticket): resume(ticket, with: isSilent ? nil : output)
+            case .call(let call, let member):
+                if !isSilent { Task { await self.call(member, with: call, in: run) } }
+            case .damage(let id, let queue): tell(.damage(id, queue: queue))
+            case .outrun(let higher): changeHealth(above: higher) { _, _, _ in }
+            }
+        }
         // The journal counts whole milliseconds.
         if let rest = step.rest, rest > .zero { wake(after: rest + .milliseconds(1)) }
         if trouble != nil { wake(after: QueueBudget.probePause) }

@@ -229,13 +229,21 @@ struct QueueCluster {
 
     private mutating func complete(_ index: Int) {
         guard let commit = nodes[index].commit.take() else { return }
-        for output in commit.outputs { emit(output, of: index) }
         let held: Int = nodes[index].disk.tally.bytes
         let seen = DiskHealth.Commit(
             wait: commit.writes ? now - commit.start : nil,
             room: nodes[index].diskRoom,
             held: held
         )
+        var next: DiskHealth = nodes[index].health
+        next.note(seen, otherHolders: nodes[index].otherHolders, at: now)
+        for output in commit.outputs {
+            switch output {
+            // A holder that gives up with this commit tells the other holders nothing more.
+            case .call where next.isStopped, .answer where next.isStopped: break
+            default: emit(output, of: index)
+            }
+        }
         changeHealth(of: index) { $0.note(seen, otherHolders: $1, at: $2) }
         if nodes[index].isStopping,
             nodes[index].holder?.holdings(nodes[index].disk.tally).isFlushed == true
