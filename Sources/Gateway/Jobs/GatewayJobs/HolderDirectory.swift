@@ -44,22 +44,17 @@ final class HolderDirectory: Sendable {
     }
 
     /// `nil` while the node has not found its cluster.
-    var view: View? {
-        state.withLock { state in
-            if state.version == roster.version { return state.view }
-            let present = roster.soFar
-            guard present.isComplete else { return nil }
-            state = next(of: present.snapshot, after: state)
-            return state.view
-        }
-    }
+    var view: View? { state.withLock { renew(&$0) ? $0.view : nil } }
 
     /// 0 while the members are not known.
-    var otherHolders: Int {
-        let known: Int? = state.withLock {
-            $0.version == roster.version ? $0.view.otherHolders : nil
-        }
-        return known ?? view?.otherHolders ?? 0
+    var otherHolders: Int { state.withLock { renew(&$0) ? $0.view.otherHolders : 0 } }
+
+    /// Returns false while the members are not known.
+    private func renew(_ state: inout State) -> Bool {
+        if state.version == roster.version { return true }
+        let present = roster.soFar
+        if present.isComplete { state = next(of: present.snapshot, after: state) }
+        return present.isComplete
     }
 
     private func next(of snapshot: MemberSnapshot, after former: State) -> State {

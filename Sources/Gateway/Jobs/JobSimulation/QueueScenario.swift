@@ -202,7 +202,8 @@ package struct QueueScenario {
     /// A job that moves to other holders must have two copies at every moment.
     private mutating func checkConfirmed() {
         for id in clients.confirmed.subtracting(clients.finished).sorted()
-        where cluster.nodes.count(where: { $0.disk.payload(id) != nil }) < 2 {
+        where cluster.nodes.indices.count(where: { cluster.nodes[$0].disk.payload(id) != nil }) < 2
+        {
             result.violations.append("job \(id) has fewer than two copies without a fault")
         }
     }

@@ -121,16 +121,19 @@ package struct LeaseToken: Hashable, Sendable {
             let lease = UInt32(
                 String(decoding: UnsafeBufferPointer(rebasing: bytes[33..<end]), as: UTF8.self)
             ),
-            case let digits = bytes.count - end - 1, digits % 2 == 0, (2...1_024).contains(digits),
-            bytes[(end + 1)...].allSatisfy({ $0.hexadecimalValue != nil })
+            case let digits = bytes.count - end - 1, digits % 2 == 0, (2...1_024).contains(digits)
         else { return nil }
         let member = String(unsafeUninitializedCapacity: digits / 2) { name in
             for index in 0..<digits / 2 {
                 let (high, low) = (bytes[end + 1 + 2 * index], bytes[end + 2 + 2 * index])
-                name[index] = (high.hexadecimalValue ?? 0) << 4 | (low.hexadecimalValue ?? 0)
+                guard let high = high.hexadecimalValue, let low = low.hexadecimalValue else {
+                    return 0
+                }
+                name[index] = high << 4 | low
             }
             return digits / 2
         }
+        guard !member.isEmpty else { return nil }
         self.init(job: job, lease: Int(lease), member: member)
     }
 }

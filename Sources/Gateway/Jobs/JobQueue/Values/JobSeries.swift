@@ -12,7 +12,8 @@ package struct JobSeries: Hashable, Sendable {
     /// The most jobs of a series.
     package static var limit: Int { 256 }
     /// The difference between the ids of two neighbours.
-    package static var step: Job.ID { 1 << 24 }
+    package static var step: Job.ID { 1 << stepBits }
+    private static var stepBits: Int { 24 }
 
     package let start: Job.ID
     package fileprivate(set) var count: Int
@@ -22,7 +23,7 @@ package struct JobSeries: Hashable, Sendable {
         self.count = count
     }
 
-    package subscript(offset: Int) -> Job.ID { start + Job.ID(offset) << 24 }
+    package subscript(offset: Int) -> Job.ID { start + Job.ID(offset) << Self.stepBits }
 
     /// The last id.
     package var end: Job.ID { self[count - 1] }
@@ -35,12 +36,12 @@ package struct JobSeries: Hashable, Sendable {
 
     /// The offset of the first job above `id`; `count` if `id` is the last one or above it.
     package func offset(above id: Job.ID) -> Int {
-        id < start ? 0 : id >= end ? count : Int((id - start) >> 24) + 1
+        id < start ? 0 : id >= end ? count : Int((id - start) >> Self.stepBits) + 1
     }
 
     /// The offsets of a part.
     package func offsets(of part: JobSeries) -> Range<Int> {
-        let first = Int((part.start - start) >> 24)
+        let first = Int((part.start - start) >> Self.stepBits)
         return first..<first + part.count
     }
 
