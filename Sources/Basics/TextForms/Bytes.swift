@@ -107,7 +107,8 @@ package struct ShortText {
     @inlinable @inline(__always)
     package mutating func put(bytes: UnsafeBufferPointer<UInt8>) {
         guard let source = bytes.baseAddress else { return }
-        take(bytes.count).initialize(from: source, count: bytes.count)
+        // The bytes may lie in this text's own room.
+        UnsafeMutableRawPointer(take(bytes.count)).copyMemory(from: source, byteCount: bytes.count)
     }
 
     @inlinable @inline(__always)
@@ -211,6 +212,7 @@ extension StaticString {
 extension String {
     @inlinable @inline(__always)
     package func withBytes<Result>(_ body: (borrowing Span<UInt8>) -> Result) -> Result {
+        // With `utf8.span`, the optimiser of Swift 6.3 can drop the bytes of a short literal.
         var text: String = self
         return text.withUTF8 { body($0.span) }
     }

@@ -17,10 +17,6 @@ package struct FNVHash: Sendable {
         for byte in bytes { state = (state ^ UInt64(byte)) &* 0x100_0000_01B3 }
     }
 
-    package mutating func add(_ bytes: borrowing Span<UInt8>) {
-        for index in bytes.indices { add(CollectionOfOne(bytes[index])) }
-    }
-
     /// Adds a text and a zero byte, so that `ab`, `c` and `a`, `bc` differ.
     @inlinable
     package mutating func add(terminated text: String) {

@@ -116,6 +116,11 @@ extension Span<UInt8> {
         return agrees(at: 0, 0x4040 as UInt16) && agrees(at: length &- 2, 0x4040 as UInt16)
     }
 
+    @inline(__always)
+    func hasLineEnd(at index: Int) -> Bool {
+        index <= count &- 2 && load(UInt16.self, at: index) == UInt16(littleEndian: 0x0A0D)
+    }
+
     /// The eight bytes from `index` on, the first as the lowest; those beyond the end are zero.
     @inline(__always)
     func word(at index: Int) -> UInt64 {
@@ -231,7 +236,21 @@ extension Span<UInt8> {
     }
 
     package func equals(_ other: borrowing Span<UInt8>) -> Bool {
-        count == other.count && indices.allSatisfy { self[$0] == other[$0] }
+        guard count == other.count else { return false }
+        var index: Int = 0
+        while index < count, word(at: index) == other.word(at: index) { index &+= 8 }
+        return index >= count
+    }
+
+    /// Spreads texts over a table; a sender can choose texts that collide.
+    package var hash: UInt64 {
+        var (hash, index): (UInt64, Int) = (UInt64(count), 0)
+        while index < count {
+            hash = (hash ^ word(at: index)) &* 0x9E37_79B9_7F4A_7C15
+            hash ^= hash >> 32
+            index &+= 8
+        }
+        return hash
     }
 
     func equalsIgnoringCase(_ other: borrowing Span<UInt8>) -> Bool {
@@ -272,10 +291,10 @@ struct LineScanner: Equatable, Sendable {
         -> Found
     {
         let stop: Int = min(bytes.count, lineStart + limit + 1)
-        let index: Int = bytes.firstControl(from: scanned, to: stop)
-        guard index < stop, index &+ 2 <= bytes.count,
-            bytes.holds("\r\n", at: Range(uncheckedBounds: (index, index &+ 2)))
-        else { return judge(max(scanned, index), of: bytes, stop, limit, isLenient) }
+        let index: Int = bytes.firstUnprintable(from: scanned, to: stop)
+        guard index < stop, bytes.hasLineEnd(at: index) else {
+            return judge(from: max(scanned, index), of: bytes, stop, limit, isLenient)
+        }
         return takeLine(to: index, next: index &+ 2)
     }
 
@@ -285,15 +304,17 @@ struct LineScanner: Equatable, Sendable {
         return .line(Range(uncheckedBounds: (lineStart, end)))
     }
 
-    /// The search has ended at `index`, where no CRLF stands.
+    /// The quick search has ended at `start`, where no CRLF stands.
     @inline(never)
     private mutating func judge(
-        _ index: Int,
+        from start: Int,
         of bytes: borrowing Span<UInt8>,
         _ stop: Int,
         _ limit: Int,
         _ isLenient: Bool
     ) -> Found {
+        let index: Int = max(start, bytes.firstControl(from: start, to: stop))
+        if index < stop, bytes.hasLineEnd(at: index) { return takeLine(to: index, next: index + 2) }
         let isCarriageReturn: Bool = index < stop && bytes[index] == ASCII.carriageReturn
         guard index < stop, !isCarriageReturn || index &+ 1 < bytes.count else {
             scanned = index

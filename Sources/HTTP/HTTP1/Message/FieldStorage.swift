@@ -61,9 +61,10 @@ package struct HeaderFields: Sendable {
         }
 
         /// For a text that has `count` more bytes before it.
-        fileprivate mutating func move(by count: UInt32) {
-            nameStart &+= count
-            valueStart &+= count
+        fileprivate func moved(by count: UInt32) -> Entry {
+            var entry: Entry = self
+            (entry.nameStart, entry.valueStart) = (nameStart &+ count, valueStart &+ count)
+            return entry
         }
 
         var nameLength: Int { Int(nameCount) }
@@ -157,31 +158,42 @@ package struct HeaderFields: Sendable {
             summary = Summary(entryStart: summary.entryStart)
         }
 
-        /// Adds the entries in `bytes`, whose text now begins at `start`.
+        /// Takes the entries in `bytes` that have none of the roles, in place of its own.
+        ///
+        /// Few are left out, so it copies the runs between these. `sum` is that of all.
         @inline(__always)
-        mutating func add(_ bytes: borrowing Span<UInt8>, movedBy start: Int, except: FieldRoles) {
-            var editor: Editor = self
-            var offset: Int = 0
+        mutating func adopt(_ bytes: borrowing Span<UInt8>, _ sum: Summary, except: FieldRoles) {
+            var (start, offset): (Int, Int) = (0, 0)
+            var (roles, dropped): (FieldRoles, UInt64) = (.none, 0)
+            entries.rewind()
             while offset <= bytes.count &- entryBytes {
-                var entry: Entry = bytes.load(Entry.self, at: offset)
+                let entry: Entry = bytes.load(Entry.self, at: offset)
+                if entry.roles.meets(except) {
+                    entries.put(bytes.extracting(start..<offset))
+                    // All entries of one token have the same roles of their name.
+                    (start, dropped) = (offset &+ entryBytes, dropped | entry.token.bit)
+                } else {
+                    roles |= entry.roles
+                }
                 offset &+= entryBytes
-                guard !entry.roles.meets(except) else { continue }
-                entry.move(by: UInt32(truncatingIfNeeded: start))
-                editor.add(entry)
             }
-            self = editor
+            entries.put(bytes.extracting(start...))
+            (summary.count, summary.roles) = (entries.length / entryBytes, roles)
+            summary.tokens = sum.tokens & ~dropped
+            summary.repeatedTokens = sum.repeatedTokens & ~dropped
         }
 
         /// Closes the gaps of the entries that have one of the roles.
         @inline(__always)
         mutating func removeEntries(with roles: FieldRoles) {
             let former: ShortText = entries
-            removeEntries()
-            former.withBytes { add($0.extracting(first: former.length), movedBy: 0, except: roles) }
+            former.withBytes { adopt($0.extracting(first: former.length), summary, except: roles) }
         }
     }
 
-    private static let zeros = [UInt8](repeating: 0, count: 4_096)
+    /// The most bytes that the buffer of a usual head has.
+    private static var usualBytes: Int { 4_096 }
+    private static let zeros = [UInt8](repeating: 0, count: usualBytes)
 
     private(set) var storage: [UInt8] = []
 
@@ -220,20 +232,28 @@ package struct HeaderFields: Sendable {
         }
     }
 
-    /// Copies the text of `other`, and its fields that have none of the roles.
-    package mutating func append(
-        contentsOf other: HeaderFields,
-        except unwanted: FieldRoles = .none
-    ) {
+    /// Copies the text and the fields of `other`.
+    package mutating func append(contentsOf other: HeaderFields) {
         let sum: Summary = other.summary
         edit(bytes: sum.byteCount, fields: sum.count) { editor in
+            let text: Span<UInt8> = other.storage.span.extracting(first: sum.byteCount)
+            let start = UInt32(editor.write(text).lowerBound)
+            other.forEachEntry { entry, _ in editor.add(entry.moved(by: start)) }
+        }
+    }
+
+    /// Becomes a copy of `other` without the fields that have one of the roles, and with `room`.
+    mutating func copy(
+        _ other: HeaderFields,
+        except unwanted: FieldRoles,
+        room: (bytes: Int, fields: Int)
+    ) {
+        let sum: Summary = other.summary
+        removeAll()
+        edit(bytes: sum.byteCount &+ room.bytes, fields: sum.count &+ room.fields) { editor in
             let bytes: Span<UInt8> = other.storage.span
-            let start: Int = editor.write(bytes.extracting(first: sum.byteCount)).lowerBound
-            editor.add(
-                bytes.extracting(sum.entryStart..<sum.entryEnd),
-                movedBy: start,
-                except: unwanted
-            )
+            editor.write(bytes.extracting(first: sum.byteCount))
+            editor.adopt(bytes.extracting(sum.entryStart..<sum.entryEnd), sum, except: unwanted)
         }
     }
 
@@ -262,7 +282,7 @@ package struct HeaderFields: Sendable {
     }
 
     /// Whether there is a buffer, and it has the size of a usual head.
-    package var isWorthKeeping: Bool { (1...Self.zeros.count).contains(storage.count) }
+    package var isWorthKeeping: Bool { !storage.isEmpty && storage.count <= Self.usualBytes }
 
     /// Forgets fields and text, and keeps the buffer for the next ones.
     package mutating func removeAll() {
@@ -296,7 +316,7 @@ package struct HeaderFields: Sendable {
             next.entryStart + size(former.count, fields, in: places) * entryBytes + tailBytes
         // `Array(repeating:count:)` looks its type up at run time, which takes as long as all this.
         var larger: [UInt8] =
-            total <= Self.zeros.count
+            total <= Self.usualBytes
             ? Array(Self.zeros.span.extracting(first: total)) : Array(repeating: 0, count: total)
         larger.store(next, at: total - tailBytes)
         if !storage.isEmpty {

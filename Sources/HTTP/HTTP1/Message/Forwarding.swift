@@ -36,10 +36,9 @@ extension Head {
 extension HeaderFields {
     /// A copy for the next connection in the buffer of `spare`, with room for what a proxy adds.
     package func passedOn(in spare: consuming HeaderFields) -> HeaderFields {
-        spare.removeAll()
-        spare.reserve(summary.byteCount + 256, fields: count + 8)
-        spare.append(contentsOf: self, except: roles.meets(.namesFields) ? .none : .hopByHop)
-        spare.dropHopByHop()
+        let namesFields: Bool = roles.meets(.namesFields)
+        spare.copy(self, except: namesFields ? .none : .hopByHop, room: (bytes: 256, fields: 8))
+        if namesFields { spare.dropHopByHop() }
         return spare
     }
 

@@ -45,17 +45,19 @@ package struct Head: Sendable {
         let path: Range<Int> = line.target.path
         received.layout = Layout(
             length: length,
+            method: line.method.number,
             version: line.version,
             keepsAlive: facts.framing.keepsAlive(line.version),
             expectsContinue: facts.expectsContinue && line.version == .http11,
             isLoose: line.target.isLoose,
+            methodStart: UInt32(line.method.name.lowerBound),
+            methodEnd: UInt32(line.method.name.upperBound),
             targetStart: UInt32(path.lowerBound),
             pathEnd: UInt32(path.upperBound),
             targetEnd: UInt32((line.target.query ?? path).upperBound),
             sentBytes: line.target.authority == nil ? UInt32(sentBytes) : 0
         )
         fields = consume received
-        set(line.method)
         if path.isEmpty || line.target.isLoose { target = originForm(of: line.target) }
         if let authority = line.target.authority { fields.set("Host", fields.string(authority)) }
     }
@@ -176,9 +178,7 @@ package struct Head: Sendable {
     }
 
     package var targetHash: UInt64 {
-        var hash = FNVHash()
-        hash.add(fields.storage.span.extracting(targetRange))
-        return hash.value
+        fields.storage.span.extracting(targetRange).hash
     }
 
     /// Adds a missing path, and percent-encodes the bytes above ASCII, which curl sends as typed.

@@ -27,7 +27,7 @@ struct HeadParser: Equatable, Sendable {
             try RequestLine(bytes, range, limits)
         }
         guard let line = first ?? requestLine else { return nil }
-        isHead = line.method == .head
+        isHead = line.method.is(.head)
         guard try section.read(bytes, with: &scanner, into: &fields, limits) else {
             requestLine = line
             return nil
@@ -95,7 +95,32 @@ struct HeadParser: Equatable, Sendable {
 
 /// The first line of a request (RFC 9112 §3).
 struct RequestLine: Equatable, Sendable {
-    let method: HTTPMethod
+    /// A method without a text of its own, so that a line is plain data.
+    struct Method: Equatable, Sendable {
+        let name: Range<Int>
+        /// See `HTTPMethod.number`.
+        let number: UInt8?
+
+        init(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) {
+            name = range
+            let known: HTTPMethod? =
+                switch range.count {
+                case 3 where bytes.holds("GET", at: range): .get
+                case 3 where bytes.holds("PUT", at: range): .put
+                case 4 where bytes.holds("POST", at: range): .post
+                case 4 where bytes.holds("HEAD", at: range): .head
+                case 5 where bytes.holds("PATCH", at: range): .patch
+                case 6 where bytes.holds("DELETE", at: range): .delete
+                case 7 where bytes.holds("OPTIONS", at: range): .options
+                default: nil
+                }
+            number = known?.number
+        }
+
+        func `is`(_ known: HTTPMethod) -> Bool { number == known.number }
+    }
+
+    let method: Method
     let version: HTTPVersion
     let target: RequestTarget
 
@@ -116,7 +141,7 @@ struct RequestLine: Equatable, Sendable {
         let targetEnd: Int = bytes.first(ASCII.space, from: targetStart, to: end)
         guard targetEnd > targetStart, targetEnd < end else { throw .badRequest(.requestLine) }
 
-        method = Self.method(bytes, range.lowerBound..<methodEnd)
+        method = Method(bytes, range.lowerBound..<methodEnd)
         // Before the target: the preface of HTTP/2 has an invalid target, and should get the error
         // for its version.
         version = try Self.version(bytes, targetEnd + 1..<end)
@@ -139,7 +164,7 @@ struct RequestLine: Equatable, Sendable {
             bytes.first(notIn: ASCII.tokens, from: name.lowerBound, to: name.upperBound)
                 == name.upperBound
         else { throw .badRequest(.method) }
-        (method, version) = (Self.method(bytes, name), .http11)
+        (method, version) = (Method(bytes, name), .http11)
         target = try RequestTarget(bytes, range, method: method)
         guard limits.allowsLooseTargets || !target.isLoose else { throw .badRequest(.target) }
     }
@@ -159,19 +184,6 @@ struct RequestLine: Equatable, Sendable {
         default: throw .versionNotSupported
         }
     }
-
-    private static func method(_ bytes: borrowing Span<UInt8>, _ range: Range<Int>) -> HTTPMethod {
-        switch range.count {
-        case 3 where bytes.holds("GET", at: range): .get
-        case 3 where bytes.holds("PUT", at: range): .put
-        case 4 where bytes.holds("POST", at: range): .post
-        case 4 where bytes.holds("HEAD", at: range): .head
-        case 5 where bytes.holds("PATCH", at: range): .patch
-        case 6 where bytes.holds("DELETE", at: range): .delete
-        case 7 where bytes.holds("OPTIONS", at: range): .options
-        default: .other(bytes.string(range))
-        }
-    }
 }
 
 /// The target of a request (RFC 9112 §3.2), as ranges in the bytes of the head.
@@ -189,13 +201,13 @@ struct RequestTarget: Equatable, Sendable {
     init(
         _ bytes: borrowing Span<UInt8>,
         _ range: Range<Int>,
-        method: HTTPMethod
+        method: RequestLine.Method
     ) throws(HTTPFault) {
-        if case .other("CONNECT") = method { throw .badRequest(.authorityForm) }
+        if bytes.holds("CONNECT", at: method.name) { throw .badRequest(.authorityForm) }
         var pathStart = range.lowerBound
         var authority: Range<Int>?
         if bytes[pathStart] != UInt8(ascii: "/") {
-            if method == .options, bytes.holds("*", at: range) {
+            if method.is(.options), bytes.holds("*", at: range) {
                 self.init(path: pathStart..<pathStart, query: nil, authority: nil, whole: true)
                 return
             }
@@ -213,7 +225,7 @@ struct RequestTarget: Equatable, Sendable {
                 try Self.isLoose(bytes, pathEnd + 1..<range.upperBound, ASCII.query) || isLoose
         }
         // For OPTIONS, the absolute form without path and query means the asterisk (§3.2.4).
-        let isWhole = path.isEmpty && query == nil && method == .options
+        let isWhole = path.isEmpty && query == nil && method.is(.options)
         self.init(path: path, query: query, authority: authority, whole: isWhole)
         self.isLoose = isLoose
     }

@@ -103,20 +103,19 @@ struct ResponseSerializer {
 
     /// Appends the head of a response whose content has `length` bytes, unless there is `framing`.
     func append(headOf response: ServerResponse, length: Int, to output: inout [UInt8]) {
-        let id: String? = response.requestID
-        let (status, fields, date) = (response.status, response.fields, response.date)
-        let capacity: Int = 208 + fields.lineBytes + (id?.utf8.count ?? 0) + keepAlive.count
+        let idBytes: Int = response.requestID?.utf8.count ?? 0
+        let capacity: Int = 208 + response.fields.lineBytes + idBytes + keepAlive.count
         ShortText.append(to: &output, capacity: capacity) { text in
-            text.put(statusLine: status)
-            text.put(fields, except: .framing | .stamp)
+            text.put(statusLine: response.status)
+            text.put(response.fields, except: .framing | .stamp)
             text.put("\r\nDate: ")
-            fields.withDate(or: date) { text.put(value: $0) }
-            if let id {
+            response.fields.withDate(or: response.date) { text.put(value: $0) }
+            if let id = response.requestID {
                 text.put("\r\nX-Request-Id: ")
                 text.put(value: id)
             }
             if !closes { text.put(keepAlive.span) }
-            putEnd(status, length: length, &text)
+            putEnd(response.status, length: length, &text)
         }
     }
 

@@ -122,8 +122,9 @@ extension Session: Client, TurnHandler {
     @discardableResult
     private func endExchange() -> RequestMetadata? {
         exchange = nil
-        if let head = exchangeMetadata?.unrouted { server.spareFields.keep(head) }
-        return exchangeMetadata.take()
+        guard var metadata = exchangeMetadata.take() else { return nil }
+        if let head = metadata.unrouted.take() { server.spareFields.keep(head) }
+        return metadata
     }
 }
 

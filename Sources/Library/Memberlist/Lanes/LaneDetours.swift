@@ -128,6 +128,10 @@ package final class LaneRoutes: Sendable {
 
     package var all: [String: LaneRoute] { routes.withLock { $0 } }
 
+    package var hasUnreachable: Bool {
+        routes.withLock { !$0.isEmpty && $0.values.contains(.unreachable) }
+    }
+
     /// The member through which the lane to `member` leads at the moment.
     package func relay(to member: String) -> String? { all[member]?.relay }
 

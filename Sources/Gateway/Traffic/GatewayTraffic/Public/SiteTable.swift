@@ -210,9 +210,7 @@ struct SiteTable: Sendable {
     }
 
     private func bucket(of host: borrowing Span<UInt8>) -> Int {
-        var hash = FNVHash()
-        hash.add(host)
-        return Int(hash.value % UInt64(buckets.count))
+        Int(host.hash % UInt64(buckets.count))
     }
 
     private func find(_ host: borrowing Span<UInt8>) -> (host: String, site: Site)? {

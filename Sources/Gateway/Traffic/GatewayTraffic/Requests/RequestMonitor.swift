@@ -57,9 +57,12 @@ package final class RequestMonitor: NodeFeature {
     }
 
     /// Takes a request or a connection that has ended.
-    func note(_ outcome: RequestOutcome, of subject: @autoclosure () -> AccessRecord.Subject) {
+    func note(
+        _ outcome: borrowing RequestOutcome,
+        of subject: @autoclosure () -> AccessRecord.Subject
+    ) {
         if !outcome.isCounted { count(outcome) }
-        if log.isWanted { log.add(AccessRecord(subject: subject(), outcome: outcome)) }
+        if log.isWanted { log.add(AccessRecord(subject: subject(), outcome: copy outcome)) }
     }
 
     /// Counts an attempt that has failed, and whose request goes to another instance.

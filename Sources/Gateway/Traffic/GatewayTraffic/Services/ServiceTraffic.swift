@@ -105,8 +105,8 @@ package final class ServiceTraffic: Sendable {
     ///
     /// - Returns: `nil` if it reaches all members.
     private func reachable(among all: Candidates) -> Candidates? {
+        guard lanes.hasUnreachable else { return nil }
         let routes: [String: LaneRoute] = lanes.all
-        guard routes.values.contains(.unreachable) else { return nil }
         return all.preferring { routes[$0.key.member] != .unreachable }
     }
 
