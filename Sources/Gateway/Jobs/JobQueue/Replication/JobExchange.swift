@@ -188,6 +188,10 @@ package struct JobExchange: Sendable {
     private func pause(of peer: Peer, _ member: String, _ tally: JobTally, _ now: Instant)
         -> Duration
     {
+        // Gossip knows only a lower run than the others, if the member's clock was set back.
+        if members.isLongSilent(member, at: now), members.members[member]?.holderState == .away {
+            return QueueMembers.restartTime
+        }
         if tally.unsent[member] != nil { return peer.isStuck ? QueueBudget.probePause : .zero }
         // While jobs move, their primary may be the only way to the member that workers ask.
         let isCalm = members.takesJobs(member) && now - changedAt > QueueMembers.restartTime
