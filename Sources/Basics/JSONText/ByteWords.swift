@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// Searches eight bytes at once; the readers of strings and of lines need that for each byte.
 extension UInt64 {
     /// The word that has this byte eight times.
@@ -13,6 +15,22 @@ extension UInt64 {
     /// Sets the highest bit of the first byte with this value, and perhaps of later ones.
     @inline(__always)
     func marks(of byte: UInt8) -> UInt64 { (self ^ .each(byte)).marks(below: 1) }
+}
+
+extension Span<UInt8> {
+    /// The index at which a string of JSON ends or has an escape, from `start` on; else `count`.
+    package func firstQuoteOrBackslash(from start: Int) -> Int {
+        var found: UInt64 = 0
+        var index: Int = scanWords(from: start, to: count) { word in
+            found = word.marks(of: UInt8(ascii: "\"")) | word.marks(of: UInt8(ascii: "\\"))
+            return found != 0
+        }
+        guard found == 0 else { return index + found.trailingZeroBitCount / 8 }
+        while index < count, self[index] != UInt8(ascii: "\""), self[index] != UInt8(ascii: "\\") {
+            index += 1
+        }
+        return Swift.min(index, count)
+    }
 }
 
 extension [UInt8] {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// Reads a JSON text (RFC 8259) value by value, and validates it on the way.
 ///
 /// The caller asks for the kind of value that it expects, and gets an error for any other. Time and
@@ -164,15 +166,21 @@ package struct JSONReader {
 
     /// Reads a value of any kind, and returns its bytes without white space between its tokens.
     package mutating func compactValue() throws(JSONError) -> [UInt8] {
+        var value: [UInt8] = []
+        try appendCompactValue(to: &value)
+        return value
+    }
+
+    package mutating func appendCompactValue(to output: inout [UInt8]) throws(JSONError) {
         let range: Range<Int> = try skip()
         for start in stride(from: range.lowerBound, to: range.upperBound, by: 8) {
             let spaces: UInt64 = bytes.word(of: start..<range.upperBound).marks(below: 0x21)
             // The zeros behind the value are marked too.
             if spaces != 0, start + spaces.trailingZeroBitCount / 8 < range.upperBound {
-                return compact(range)
+                return output += compact(range)
             }
         }
-        return bytes.withUnsafeBufferPointer { [UInt8](UnsafeBufferPointer(rebasing: $0[range])) }
+        output.append(contentsOf: bytes.span.extracting(range))
     }
 
     /// - Returns: the number of bytes in `result`, which has room for all of `value`.

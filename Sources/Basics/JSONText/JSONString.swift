@@ -53,7 +53,7 @@ extension JSONReader {
 
     /// Reads a string without copying it, unless it has escapes.
     @inline(__always)
-    mutating func checkedString() throws(JSONError) -> JSONString {
+    package mutating func checkedString() throws(JSONError) -> JSONString {
         skipWhitespace()
         let opening: Int = offset
         try expect(UInt8(ascii: "\""))
@@ -76,6 +76,11 @@ extension JSONReader {
     }
 
     func utf8(of string: JSONString) -> [UInt8] { withBytes(of: string) { [UInt8]($0) } }
+
+    /// Lends the bytes of a string of the present text.
+    package func lend(_ string: JSONString, to body: (borrowing Span<UInt8>) -> Void) {
+        withBytes(of: string) { body($0.span) }
+    }
 
     func withBytes<Value>(of string: JSONString, _ body: (UnsafeBufferPointer<UInt8>) -> Value)
         -> Value

@@ -21,13 +21,26 @@ package struct JSONWriter {
 
     /// Writes a key that needs no escapes; write its value next.
     package mutating func key(_ key: StaticString) {
-        ShortText.append(to: &bytes, capacity: key.utf8CodeUnitCount + 4) { [commaDue] text in
+        member(key, capacity: 0) { _ in }
+        commaDue = false
+    }
+
+    /// Writes a key and a short value together, because each append calls the runtime.
+    @inline(__always)
+    private mutating func member(
+        _ key: StaticString,
+        capacity: Int,
+        _ value: (inout ShortText) -> Void
+    ) {
+        ShortText.append(to: &bytes, capacity: key.utf8CodeUnitCount + 4 + capacity) {
+            [commaDue] text in
             if commaDue { text.put(",") }
             text.put("\"")
             text.put(key)
             text.put("\":")
+            value(&text)
         }
-        commaDue = false
+        commaDue = true
     }
 
     /// Writes any key; write its value next.
@@ -124,8 +137,17 @@ package struct JSONWriter {
 extension JSONWriter {
     package mutating func member(_ name: StaticString, _ value: String?) {
         guard let value else { return }
-        key(name)
-        string(value)
+        value.withBytes { utf8 in
+            guard utf8.count <= 512, JSONEscaping.required.isPlain(utf8) else {
+                key(name)
+                return string(value)
+            }
+            member(name, capacity: utf8.count + 2) { text in
+                text.put("\"")
+                text.put(utf8)
+                text.put("\"")
+            }
+        }
     }
 
     /// Writes bytes as a string, or nothing if they are not UTF-8.
@@ -162,21 +184,19 @@ extension JSONWriter {
     }
 
     package mutating func member(_ name: StaticString, _ value: Bool?) {
-        guard let value else { return }
-        key(name)
-        bool(value)
+        if let value { member(name, capacity: 5) { $0.put(value ? "true" : "false") } }
     }
 
     package mutating func member(_ name: StaticString, _ value: Int?) {
         guard let value else { return }
-        key(name)
-        integer(value)
+        member(name, capacity: 1 + ShortText.digitLimit) { text in
+            if value < 0 { text.put("-") }
+            text.put(digitsOf: UInt64(value.magnitude))
+        }
     }
 
     package mutating func member(_ name: StaticString, _ value: UInt64?) {
-        guard let value else { return }
-        key(name)
-        unsigned(value)
+        if let value { member(name, capacity: ShortText.digitLimit) { $0.put(digitsOf: value) } }
     }
 
     package mutating func member(_ name: StaticString, _ value: Double?) {
@@ -205,7 +225,9 @@ package enum JSONEscaping: Sendable {
         var start: Int = 0
         var index: Int = 0
         while index < text.count {
-            if self == .required, index &+ 8 <= text.count, Self.isPlain(eightAt: index, of: text) {
+            if self == .required, index &+ 8 <= text.count,
+                Self.isPlain(text.span.load(UInt64.self, at: index))
+            {
                 index &+= 8
                 continue
             }
@@ -230,23 +252,30 @@ package enum JSONEscaping: Sendable {
     }
 
     /// Calls `body` with the bytes of `text` in a JSON string, without the quotation marks.
-    package func withContent(of text: String, _ body: (UnsafeBufferPointer<UInt8>) -> Void) {
-        var text: String = text
-        text.withUTF8 { utf8 in
-            guard !utf8.allSatisfy(isPlain) else { return body(utf8) }
-            var quoted: [UInt8] = []
-            append(utf8: utf8, to: &quoted)
-            quoted.dropFirst().dropLast().withUnsafeBufferPointer(body)
-        }
+    package func withContent(
+        of text: borrowing Span<UInt8>,
+        _ body: (borrowing Span<UInt8>) -> Void
+    ) {
+        guard !isPlain(text) else { return body(text) }
+        var quoted: [UInt8] = []
+        text.withUnsafeBufferPointer { append(utf8: $0, to: &quoted) }
+        body(quoted.span.extracting(1..<quoted.count - 1))
     }
 
     @inline(__always)
-    private static func isPlain(eightAt index: Int, of text: UnsafeBufferPointer<UInt8>) -> Bool {
-        let word = UnsafeRawBufferPointer(text).loadUnaligned(
-            fromByteOffset: index,
-            as: UInt64.self
-        )
-        return word.marks(below: 0x20) | word.marks(of: 0x7F) | word.marks(of: UInt8(ascii: "\""))
+    fileprivate func isPlain(_ text: borrowing Span<UInt8>) -> Bool {
+        var index: Int = 0
+        if self == .required {
+            index = text.scanWords(from: 0, to: text.count) { !Self.isPlain($0) }
+        }
+        while index < text.count, isPlain(text[index]) { index += 1 }
+        return index == text.count
+    }
+
+    /// Whether eight bytes need no `required` escape.
+    @inline(__always)
+    private static func isPlain(_ word: UInt64) -> Bool {
+        word.marks(below: 0x20) | word.marks(of: 0x7F) | word.marks(of: UInt8(ascii: "\""))
             | word.marks(of: UInt8(ascii: "\\")) == 0
     }
 

@@ -12,48 +12,57 @@ struct OpenKeys {
     }
 
     /// The first keys of each open object, those of the innermost last.
+    ///
+    /// Only the first `count` are open; the rest is room, since removing calls the runtime.
     private var few: [Entry] = []
+    private var count: Int = 0
     /// All keys of the open objects that have more, by their level.
     private var many: [Int: Set<[UInt8]>] = [:]
 
     mutating func removeAll() {
-        if !few.isEmpty { self = OpenKeys() }
+        if count > 0 { self = OpenKeys() }
     }
 
     /// Forgets the keys of the innermost object.
     mutating func close(at depth: Int) {
-        while !few.isEmpty, few[few.count - 1].depth == depth { few.removeLast() }
+        while count > 0, few[count - 1].depth == depth { count -= 1 }
         if !many.isEmpty { many[depth] = nil }
     }
 
     /// Adds a key of the innermost object if its first bytes and its length show that it is new.
     @inline(__always)
     mutating func insert(ifUnlikeOthers key: JSONString, at depth: Int) -> Bool {
-        var index: Int = few.count
+        var index: Int = count
         while index > 0, few[index - 1].depth == depth {
             index -= 1
             if few[index].key.head == key.head, few[index].key.count == key.count { return false }
         }
-        guard few.count - index < Self.fewKeys else { return false }
-        if few.capacity == 0 { few.reserveCapacity(Self.fewKeys) }
-        few.append(Entry(key: key, depth: depth))
+        guard count - index < Self.fewKeys else { return false }
+        add(Entry(key: key, depth: depth))
         return true
+    }
+
+    @inline(__always)
+    private mutating func add(_ entry: Entry) {
+        if few.capacity == 0 { few.reserveCapacity(Self.fewKeys) }
+        if count < few.count { few[count] = entry } else { few.append(entry) }
+        count += 1
     }
 
     /// Adds any key of the innermost object; returns whether its bytes are new.
     mutating func insert(_ key: JSONString, at depth: Int, of reader: borrowing JSONReader) -> Bool
     {
-        let start: Int = few.lastIndex { $0.depth != depth }.map { $0 + 1 } ?? 0
-        guard few.count - start < Self.fewKeys else {
+        let start: Int = few[..<count].lastIndex { $0.depth != depth }.map { $0 + 1 } ?? 0
+        guard count - start < Self.fewKeys else {
             if many[depth] == nil {
-                many[depth] = Set(few[start...].map { reader.utf8(of: $0.key) })
+                many[depth] = Set(few[start..<count].map { reader.utf8(of: $0.key) })
             }
             return many[depth, default: []].insert(reader.utf8(of: key)).inserted
         }
         let isKnown: Bool = reader.withBytes(of: key) { bytes in
-            few[start...].contains { reader.withBytes(of: $0.key) { $0.elementsEqual(bytes) } }
+            few[start..<count].contains { reader.withBytes(of: $0.key) { $0.elementsEqual(bytes) } }
         }
-        if !isKnown { few.append(Entry(key: key, depth: depth)) }
+        if !isKnown { add(Entry(key: key, depth: depth)) }
         return !isKnown
     }
 }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Determinism
-import JSONText
-import TextForms
 
 /// The ping/pong game of one node: a state machine without a clock.
 ///
@@ -91,101 +89,5 @@ package struct ConversationSettings: Equatable, Sendable {
     package init(interval: Duration?, answers: Bool) {
         self.interval = interval.map { max($0, Self.shortestInterval) }
         self.answers = answers
-    }
-}
-
-/// A message of the ping/pong game: `{"key":"ping","value":0}`.
-package struct PingPongMessage: Equatable, Sendable {
-    /// A longer payload does not belong to the game.
-    package static let maximumPayloadBytes = 65_536
-    /// Arrays and objects within each other; a deeper payload does not belong to the game.
-    package static let maximumDepth = 32
-    /// More than the bytes of a payload, or of a line of the transcript, without the key.
-    private static let bytesBesideKey: Int = 32 + ShortText.digitLimit
-
-    package var key: String
-    package var value: UInt64
-
-    package init(key: String, value: UInt64) {
-        self.key = key
-        self.value = value
-    }
-
-    /// Decodes a payload as Go's encoding/json would, into a struct with the fields Key and Value.
-    ///
-    /// The case of the names does not matter. Other names are ignored, and the last of a repeated
-    /// name counts. `null` changes nothing, and a missing field is empty or zero. Returns `nil`
-    /// unless the payload is a JSON object with at least one of the two names.
-    package init?(payload: [UInt8]) {
-        guard Self.mayBe(payload), let message = try? Self.read(payload) else { return nil }
-        self = message
-    }
-
-    /// Whether the payload is small enough, and begins like an object; that needs no parsing.
-    package static func mayBe(_ payload: [UInt8]) -> Bool {
-        payload.count <= maximumPayloadBytes && payload.first { $0 > 0x20 } == UInt8(ascii: "{")
-    }
-
-    private static func read(_ payload: [UInt8]) throws(JSONError) -> Self? {
-        var reader = JSONReader(payload, dialect: .lenient, maximumDepth: maximumDepth)
-        guard try reader.kind() == .object else { return nil }
-        var message = PingPongMessage(key: "", value: 0)
-        var isMessage = false
-        try reader.enterObject()
-        while let name = try reader.nextCheckedKey() {
-            let kind: JSONKind = try reader.kind()
-            switch name.lowercased {
-            // encoding/json also folds the Kelvin sign to `k`.
-            case "key", "\u{212A}ey":
-                guard kind == .string || kind == .null else { return nil }
-                if kind == .null { try reader.null() } else { message.key = try reader.string() }
-            case "value" where kind == .null: try reader.null()
-            case "value":
-                guard let number = reader.plainUnsigned() else { return nil }
-                message.value = number
-            default:
-                try reader.skip()
-                continue
-            }
-            isMessage = true
-        }
-        try reader.finish()
-        return isMessage ? message : nil
-    }
-
-    /// Encodes the message in the same bytes as Go's encoding/json (1.22 and newer).
-    package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        JSONEscaping.asGo.withContent(of: key) { key in
-            ShortText.append(to: &bytes, capacity: key.count + Self.bytesBesideKey) { text in
-                text.put("{\"key\":\"")
-                text.put(bytes: key)
-                text.put("\",\"value\":")
-                text.put(digitsOf: value)
-                text.put("}")
-            }
-        }
-        return bytes
-    }
-}
-
-extension PingPongMessage: CustomStringConvertible {
-    /// The form in the transcript: `key=ping value=0`.
-    ///
-    /// Control characters are escaped, so that a peer cannot control a terminal.
-    package var description: String { "key=\(PrintableText.escaping(key)) value=\(value)" }
-
-    /// Appends the transcript's line for this message, which has been received.
-    package func appendReceivedLine(to lines: inout [UInt8]) {
-        var shown: String = PrintableText.escaping(key)
-        shown.withUTF8 { key in
-            ShortText.append(to: &lines, capacity: key.count + Self.bytesBesideKey) { line in
-                line.put("received msg: key=")
-                line.put(bytes: key)
-                line.put(" value=")
-                line.put(digitsOf: value)
-                line.put("\n")
-            }
-        }
     }
 }

@@ -43,6 +43,19 @@ import Testing
         return [answer.status, body.messages, body.sent, body.delivered, body.failed, body.pending]
     }
 
+    @Test func `a null beside a payload leaves the payloads of all lines whole`() async throws {
+        try await ServedNode.run { served throws in
+            let lines = [
+                #"{"json":null,"text":"a"}"#, #"{"base64":"Yg==","json":null}"#, #"{"text":"c"}"#,
+                #"{"json":null,"key":"k","value":1}"#, #"{"json":null}"#, #"{"json":[ 1 ]}"#,
+            ]
+            #expect(try Self.post(lines.joined(separator: "\n"), to: served).status == 200)
+            let payloads = served.node.script.withLock { $0.batches }.flatMap(\.messages)
+                .map { String(decoding: $0.payload, as: UTF8.self) }
+            #expect(payloads == ["a", "b", "c", #"{"key":"k","value":1}"#, "null", "[1]"])
+        }
+    }
+
     @Test func `a file as an editor saves it is one order for the node`() async throws {
         try await ServedNode.run { served throws in
             let body =

@@ -235,3 +235,19 @@ extension LinkTest {
         return linkTest
     }
 }
+
+extension MessageBatch {
+    var messages: [BatchMessage] {
+        runs.flatMap { run, recipients in
+            run.messages.map { index in
+                var message = BatchMessage(
+                    payloads[index],
+                    to: recipients,
+                    reliable: run.isReliable
+                )
+                message.topic = run.topic.map(MessageTopic.init(checked:))
+                return message
+            }
+        }
+    }
+}

@@ -134,3 +134,15 @@ final class Endpoint {
     /// Only so many bytes of what is on its way arrive.
     func lose(allBut count: Int) { wire = [UInt8](wire.prefix(count)) }
 }
+
+extension LaneEvent {
+    /// A message that has come alone.
+    static func message(_ position: LanePosition, _ payload: [UInt8]) -> LaneEvent {
+        .messages(MessageRun(Payloads(payload), from: position, topic: nil))
+    }
+
+    var messages: [(position: LanePosition, payload: [UInt8], topic: String?)] {
+        guard case .messages(let run) = self else { return [] }
+        return run.payloads.indices.map { (run.position(at: $0), run.payloads[$0], run.topic) }
+    }
+}

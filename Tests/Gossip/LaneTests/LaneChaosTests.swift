@@ -78,11 +78,11 @@ import Testing
     }
 
     private func accept(_ events: [LaneEvent], _ node: LaneNode) -> [LaneEvent] {
-        for case .message(let receipt, _, _) in events { node.lane.accept(through: receipt) }
+        for case .messages(let run) in events { node.lane.accept(through: run.last) }
         return events
     }
 
     private func messages(_ events: [LaneEvent]) -> [[UInt8]] {
-        events.compactMap { if case .message(_, let bytes, _) = $0 { bytes } else { nil } }
+        events.flatMap(\.messages).map(\.payload)
     }
 }

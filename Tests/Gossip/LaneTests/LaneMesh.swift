@@ -147,9 +147,9 @@ final class LaneMesh {
                 for relay in self[way].lane.dialer.chooseRelays(among: others) {
                     dial(way, through: Int(relay.text))
                 }
-            case .message(let position, let payload, _):
-                received[way.back, default: []].append(payload)
-                self[way].lane.accept(through: position)
+            case .messages(let run):
+                received[way.back, default: []] += event.messages.map(\.payload)
+                self[way].lane.accept(through: run.last)
             case .ended(_, .fault(let fault)): violations.append(fault)
             default: observer(way, event)
             }

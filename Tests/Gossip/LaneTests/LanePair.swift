@@ -84,8 +84,8 @@ final class LanePair {
         while start < bytes.count {
             let end = start + min(pieceBytes, bytes.count - start)
             let news = receiver.receive([UInt8](bytes[start..<end]), at: now)
-            for case .message(let receipt, _, _) in news {
-                receiver.node.lane.accept(through: receipt)
+            for case .messages(let run) in news {
+                receiver.node.lane.accept(through: run.last)
             }
             events += news
             start = end

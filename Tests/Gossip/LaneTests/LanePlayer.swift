@@ -163,7 +163,8 @@ final class LanePlayer {
 
     func hear(_ event: LaneEvent, from peer: LanePlayer, at now: Instant) {
         switch event {
-        case .message(let receipt, let bytes, let topic): hear(receipt, bytes, topic)
+        case .messages:
+            for (receipt, bytes, topic) in event.messages { hear(receipt, bytes, topic) }
         case .accepted(let number): hear(accepted: number, by: peer)
         case .call(let call): hear(call)
         case .reply(let reply): hear(reply)

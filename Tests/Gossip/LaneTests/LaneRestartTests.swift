@@ -10,7 +10,7 @@ import Testing
 /// restarts.
 @Suite(.scoped) struct LaneRestartTests {
     private func messages(_ events: [LaneEvent]) -> [[UInt8]] {
-        events.compactMap { if case .message(_, let bytes, _) = $0 { bytes } else { nil } }
+        events.flatMap(\.messages).map(\.payload)
     }
 
     private func ends(_ events: [LaneEvent]) -> [LaneEnd] {

@@ -9,7 +9,7 @@ import Wire
 /// What two nodes hear of each other over a lane.
 @Suite(.scoped) struct LaneTests {
     private func messages(_ events: [LaneEvent]) -> [[UInt8]] {
-        events.compactMap { if case .message(_, let bytes, _) = $0 { bytes } else { nil } }
+        events.flatMap(\.messages).map(\.payload)
     }
 
     private func receipt(_ number: UInt64, _ sender: LaneNode) -> LanePosition {
@@ -30,6 +30,16 @@ import Wire
         #expect(events.b == [.opened(anew: false), .message(receipt(1, pair.a), [1, 2, 3])])
         #expect(events.a == [.opened(anew: false), .accepted(through: 1)])
         #expect(pair.a.lane.held.frames == 0)
+    }
+
+    @Test func `ranges of one buffer arrive as their messages, also after unshare`() throws {
+        let pair = LanePair(sealed: false)
+        let bytes = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) }
+        let ranges = [0..<3, 3..<3, 3..<90_000, 90_000..<90_010, 99_999..<100_000]
+        let frames = try ranges.map { try pair.a.lane.send(bytes, at: $0, topic: nil) }
+        pair.a.lane.unshare(frames[1]...frames[3])
+        pair.settle()
+        #expect(messages(pair.takeEvents().b) == ranges.map { Array(bytes[$0]) })
     }
 
     @Test(arguments: [false, true])
@@ -245,7 +255,7 @@ import Wire
 /// What is taken back before it was said, and what a node says of its lanes.
 @Suite(.scoped) struct LaneWithdrawalTests {
     private func messages(_ events: [LaneEvent]) -> [[UInt8]] {
-        events.compactMap { if case .message(_, let payload, _) = $0 { payload } else { nil } }
+        events.flatMap(\.messages).map(\.payload)
     }
 
     @Test func `what was never written can be taken back, whole, and nothing else`() throws {

@@ -8,7 +8,7 @@ import Testing
 /// Topics on one connection; `LaneChaosTests` has them across broken connections and restarts.
 @Suite(.scoped) struct LaneTopicTests {
     private func topics(_ events: [LaneEvent]) -> [String?] {
-        events.flatMap { if case .message(_, _, let topic) = $0 { [topic] } else { [String?]() } }
+        events.flatMap(\.messages).map(\.topic)
     }
 
     @Test func `a topic is written when it changes, and not for a withdrawn message`() throws {

@@ -153,9 +153,11 @@ private final class ReleasedTalk {
         let name = endpoint === dialler ? "a" : "b"
         for event in events {
             switch event {
-            case .message(let place, let bytes, _):
-                endpoint.node.lane.accept(through: place)
-                heard.append("\(name): \(String(decoding: bytes, as: UTF8.self))")
+            case .messages(let run):
+                endpoint.node.lane.accept(through: run.last)
+                heard += event.messages.map {
+                    "\(name): \(String(decoding: $0.payload, as: UTF8.self))"
+                }
             case .call(let call): heard.append("\(name): \(call.method) \(call.body)")
             case .reply(let reply): heard.append("\(name): \(reply.body)")
             case .body(_, let bytes, isLast: _): heard.append("\(name): body \(bytes)")

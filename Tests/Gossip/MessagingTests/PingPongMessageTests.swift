@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import Messaging
 import TestSupport
 import Testing
@@ -7,6 +8,28 @@ import Testing
 /// What Go 1.19's encoding/json answers to the same bytes, but for `null` and `{}`, which it
 /// reads as an empty message and we hand to the application.
 @Suite(.scoped) struct PingPongMessageTests {
+    /// A first name with an escape makes the parser read all, without a shortcut.
+    @Test func `the shortcuts read what the parser reads`() {
+        var random = SplitMix64(seed: 1)
+        let (alphabet, prefix) = (Array(#"{}":,\ 019-.ekyvaluEé"#.utf8) + [0], #"{"\u0078":0,"#)
+        var counts = (games: 0, others: 0)
+        for _ in 0..<5_000 {
+            let value = random.next() >> random.index(below: 64)
+            var bytes = PingPongMessage(key: "ping", value: value).encoded()
+            for _ in 0..<random.index(below: 3) {
+                let place = 1 + random.index(below: bytes.count - 1)
+                let new = (0..<random.index(below: 3)).map { _ in
+                    alphabet[random.index(below: alphabet.count)]
+                }
+                bytes.replaceSubrange(place..<place + random.index(below: 2), with: new)
+            }
+            let parsed = PingPongMessage(payload: Array(prefix.utf8) + bytes.dropFirst())
+            #expect(PingPongMessage(payload: bytes) == parsed, "\(bytes)")
+            if parsed == nil { counts.others += 1 } else { counts.games += 1 }
+        }
+        #expect(counts.games > 1_000 && counts.others > 1_000)
+    }
+
     @Test(arguments: [
         (#"{"key":"ping","value":0}"#, "ping", UInt64(0)),
         (#"{"value":7,"key":"pong"}"#, "pong", 7),

@@ -121,7 +121,7 @@ struct LaneDriver: ~Copyable {
     private mutating func answer() {
         for event in record.events {
             switch event {
-            case .message(let receipt, _, _): lane.accept(through: receipt)
+            case .messages(let run): lane.accept(through: run.last)
             case .call(let call):
                 let isStreamed = call.isStreamed && call.number % 2 == 0
                 try? lane.reply(to: call.number, body: call.body, isStreamed: isStreamed)

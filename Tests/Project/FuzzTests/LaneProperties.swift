@@ -26,7 +26,8 @@ enum LaneProperties {
             let single = try LaneDriver.run(records.map { [$0] })
             try hold(single == whole, "byte by byte: \(single.events), whole: \(whole.events)")
         }
-        for case .message(_, _, let topic?) in whole.events {
+        for case .messages(let run) in whole.events {
+            guard let topic = run.topic else { continue }
             try hold(TopicName.isValid(topic), "a message has the topic \(topic)")
         }
         try checkOutput(whole.output)

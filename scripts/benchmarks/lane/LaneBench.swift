@@ -108,7 +108,7 @@ struct LaneBench: ~Copyable {
             dialler.sent(dialler.unsentCount, at: .origin)
             for event in events {
                 switch event {
-                case .message(let receipt, _, _): b.accept(through: receipt)
+                case .messages(let run): b.accept(through: run.last)
                 case .body(let exchange, let bytes, _):
                     b.consume(bytes.count, of: exchange, at: .origin)
                 default: break

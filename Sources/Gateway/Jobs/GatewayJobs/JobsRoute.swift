@@ -119,10 +119,10 @@ private struct JobsRequest {
         throws(Problem)
     {
         var options = shared
-        var fields = PayloadFields()
+        var (fields, payload): (PayloadFields, [UInt8]) = (PayloadFields(), [])
         var attributes: [String: String] = [:]
         while let field = try reader.nextField() {
-            if try fields.read(field, from: &reader) { continue }
+            if try fields.read(field, from: &reader, into: &payload) { continue }
             let name = reader.name(of: field)
             if name == "attributes" {
                 attributes = try Self.attributes(from: &reader)
@@ -138,7 +138,8 @@ private struct JobsRequest {
                 : try reader.string(name)
             try options.set(name, to: text)
         }
-        try append(JobContent(try fields.payload, attributes: attributes), options)
+        try fields.complete(&payload, of: reader)
+        try append(JobContent(payload, attributes: attributes), options)
     }
 
     private static func attributes(from reader: inout JSONBodyReader) throws(Problem) -> [String:

@@ -26,6 +26,9 @@ struct IncomingFrames: Equatable, Sendable {
     private var pendingBytes = 0
     /// The pieces so far of an incomplete message.
     private var partialMessage: [UInt8] = []
+    /// The messages that are not reported yet, and the number of the first.
+    private var run = Payloads()
+    private var runStart: UInt64 = 0
     /// The topic of the next messages on the present connection.
     var topic: String?
     /// The number in the last acknowledgement on the present connection.
@@ -85,12 +88,20 @@ struct IncomingFrames: Equatable, Sendable {
         partialMessage.append(contentsOf: piece)
     }
 
-    /// Adds the last piece of a message, and returns the whole message.
-    mutating func complete(with piece: UnsafeRawBufferPointer) throws(LaneFault) -> [UInt8] {
-        guard !partialMessage.isEmpty else { return [UInt8](piece) }
+    /// Adds the last piece of a message, which joins the run.
+    mutating func complete(_ number: UInt64, with piece: UnsafeRawBufferPointer) throws(LaneFault) {
+        if run.count == 0 { runStart = number }
+        guard !partialMessage.isEmpty else { return run.append(piece) }
+        // The frames of the other pieces have ended the last run.
         try add(piece)
-        defer { partialMessage = [] }
-        return partialMessage
+        run = Payloads(exchange(&partialMessage, with: []))
+    }
+
+    mutating func takeRun() -> MessageRun? {
+        guard run.count > 0 else { return nil }
+        run.shrink()
+        let first = LanePosition(epoch: epoch, number: runStart)
+        return MessageRun(exchange(&run, with: Payloads()), from: first, topic: topic)
     }
 
     /// Accepts every message up to this number, because the application holds them.

@@ -26,15 +26,15 @@ extension Lane {
         dialer.failures = 0
         let body = content.bytes(8...)
         switch type {
-        case .message:
-            let message = try incoming.complete(with: body)
-            let position = LanePosition(epoch: incoming.epoch, number: number)
-            events.append(.message(position, message, topic: incoming.topic))
+        case .message: try incoming.complete(number, with: body)
         case .piece: try incoming.add(body)
         case .void: break
         default: try receiveCallFrame(type, body, at: now)
         }
     }
+
+    /// Reports the messages that have arrived since the last other frame.
+    mutating func endRun() { if let run = incoming.takeRun() { events.append(.messages(run)) } }
 
     /// Handles a topic frame; an empty one ends the topic.
     mutating func receive(topic name: UnsafeRawBufferPointer) throws(LaneFault) {

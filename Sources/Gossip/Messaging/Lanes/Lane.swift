@@ -109,24 +109,28 @@ package struct Lane: ~Copyable, Sendable {
     package mutating func send(_ payload: [UInt8], topic: String? = nil) throws(LaneSendError)
         -> UInt64
     {
+        try send(payload, at: payload.indices, topic: topic)
+    }
+
+    /// The same for a payload that is a range of `bytes`; the lane keeps all these until `unshare`.
+    package mutating func send(_ bytes: [UInt8], at payload: Range<Int>, topic: String?)
+        throws(LaneSendError) -> UInt64
+    {
         guard payload.count <= LaneLimits.messageBytes else {
             throw .tooLarge(bytes: payload.count, limit: LaneLimits.messageBytes)
         }
         guard hasRoom(for: payload.count) else { throw .full }
-        var start = 0
-        while payload.count - start > LaneLimits.pieceBytes {
-            let range = start..<start + LaneLimits.pieceBytes
-            outgoing.append(OutgoingFrame(piece: .piece, of: payload, at: range))
-            start = range.upperBound
+        var rest: Range<Int> = payload
+        while rest.count > LaneLimits.pieceBytes {
+            let piece: Range<Int> = rest.prefix(LaneLimits.pieceBytes)
+            outgoing.append(OutgoingFrame(piece: .piece, of: bytes, at: piece))
+            rest = piece.upperBound..<rest.upperBound
         }
-        var last = OutgoingFrame(
-            piece: .message,
-            of: payload,
-            at: start..<payload.count
-        )
-        last.topic = topic
-        return outgoing.append(last)
+        return outgoing.append(OutgoingFrame(piece: .message, of: bytes, at: rest, topic: topic))
     }
+
+    /// Gives these frames copies of their payloads, so that they do not keep the other bytes.
+    package mutating func unshare(_ numbers: ClosedRange<UInt64>) { outgoing.unshare(numbers) }
 
     /// Whether the queue has room for a message, or a part of a call, of this size.
     package func hasRoom(for bytes: Int) -> Bool {

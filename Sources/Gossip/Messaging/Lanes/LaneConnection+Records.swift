@@ -80,6 +80,7 @@ extension LaneConnection {
         guard phase == .open else { return }
         guard lane.current == id else { return end(.closed(.superseded), &lane, at: now) }
         var rest = frames
+        defer { lane.endRun() }
         while !rest.isEmpty {
             guard rest.count >= 4 else { throw .frameTruncated }
             let head: UInt32 = rest.bigEndian()
@@ -92,6 +93,7 @@ extension LaneConnection {
                 guard number >= LaneFrameType.firstOptional else { throw .frameUnknown(number) }
                 continue
             }
+            if type != .message { lane.endRun() }
             if type.isNumbered {
                 try lane.receive(type, content, at: now)
             } else {

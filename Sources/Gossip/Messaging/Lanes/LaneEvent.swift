@@ -11,9 +11,9 @@ package enum LaneEvent: Equatable, Sendable {
     /// A connection is open. `anew` says that the peer has restarted, so that former calls are
     /// over.
     case opened(anew: Bool)
-    /// A message has arrived, for the first time. Pass its position to `Lane.accept(through:)` once
-    /// the application holds the message.
-    case message(LanePosition, [UInt8], topic: String? = nil)
+    /// Messages have arrived, for the first time. Pass a position to `Lane.accept(through:)` once
+    /// the application holds its message.
+    case messages(MessageRun)
     /// The peer holds every message up to this frame.
     case accepted(through: UInt64)
     case call(LaneCall)
@@ -30,6 +30,24 @@ package enum LaneEvent: Equatable, Sendable {
     case writable(LaneCallID)
     /// A connection has ended. The lane continues, and asks for a new connection when it needs one.
     case ended(LaneConnectionID, LaneEnd)
+}
+
+/// Messages with one topic that have come in consecutive frames of one record.
+package struct MessageRun: Equatable, Sendable {
+    package let payloads: Payloads
+    /// The position of the first message.
+    let first: LanePosition
+    package let topic: String?
+
+    package init(_ payloads: Payloads, from first: LanePosition, topic: String?) {
+        (self.payloads, self.first, self.topic) = (payloads, first, topic)
+    }
+
+    package var last: LanePosition { position(at: payloads.count - 1) }
+
+    package func position(at index: Int) -> LanePosition {
+        LanePosition(epoch: first.epoch, number: first.number + UInt64(index))
+    }
 }
 
 /// A call by the peer (docs/internals/lane-protocol.md §8).

@@ -37,10 +37,10 @@ struct OutgoingFrames: Equatable, Sendable {
 
     /// Appends a frame, and returns its number.
     @discardableResult
-    mutating func append(_ frame: OutgoingFrame) -> UInt64 {
+    mutating func append(_ frame: consuming OutgoingFrame) -> UInt64 {
         if case .some = frame.topic { hasHadTopic = true }
-        frames.append(frame)
         count(frame, 1)
+        frames.append(consume frame)
         return next - 1
     }
 
@@ -50,6 +50,12 @@ struct OutgoingFrames: Equatable, Sendable {
         callFrames += sign
         callBytes += sign * frame.byteCount
         if frame.type == .body { bodyBytes += sign * frame.byteCount }
+    }
+
+    mutating func unshare(_ numbers: ClosedRange<UInt64>) {
+        for number in numbers where number >= first && number < next {
+            frames[Int(number - first)].unshare()
+        }
     }
 
     // MARK: Writing
@@ -207,18 +213,19 @@ struct OutgoingFrame: Equatable, Sendable {
     var type: LaneFrameType
     /// The `flags` field of a call's frame.
     var flags: UInt8 = 0
+    /// The place of the frame's content in `payload`, which other frames may share.
+    var count: UInt32
+    var start: Int
     /// The `exchange` field of a call's frame.
     var exchange: UInt64 = 0
-    /// The place of the frame's content in `payload`, which all pieces of a message share.
-    var start: UInt32
-    var count: UInt32
     var payload: [UInt8]
     /// The topic of the message that this frame ends.
     var topic: String?
 
-    init(piece type: LaneFrameType, of payload: [UInt8], at range: Range<Int>) {
-        self.type = type
-        start = UInt32(truncatingIfNeeded: range.lowerBound)
+    init(piece type: LaneFrameType, of payload: [UInt8], at range: Range<Int>, topic: String? = nil)
+    {
+        (self.type, self.topic) = (type, topic)
+        start = range.lowerBound
         count = UInt32(truncatingIfNeeded: range.count)
         self.payload = payload
     }
@@ -237,6 +244,11 @@ struct OutgoingFrame: Equatable, Sendable {
     /// The size of the whole frame, which counts against the peer's window.
     var byteCount: Int {
         Self.headBytes + (type.belongsToCall ? Self.callFieldBytes : 0) + Int(count)
+    }
+
+    fileprivate mutating func unshare() {
+        guard count < payload.count else { return }
+        (payload, start) = (Array(payload[start..<start + Int(count)]), 0)
     }
 
     /// Whether a topic frame must come before this frame, on a connection with this topic.
@@ -266,7 +278,7 @@ struct OutgoingFrame: Equatable, Sendable {
         }
         guard count > 0 else { return }
         payload.withUnsafeBytes { payload in
-            let range = Int(start)..<Int(start) + Int(count)
+            let range = start..<start + Int(count)
             bytes.bytes(offset...).copyMemory(from: payload.bytes(range))
         }
     }

@@ -121,6 +121,11 @@ extension HeaderFields {
         if let range = range(of: token) { body(storage.span.extracting(range)) }
     }
 
+    /// Whether the first such field has exactly this value.
+    package func has(_ token: FieldToken, _ value: StaticString) -> Bool {
+        range(of: token).map { storage.span.holds(value, at: $0) } ?? false
+    }
+
     package func repeats(_ token: FieldToken) -> Bool { summary.repeatedTokens & token.bit != 0 }
 
     package func values(of token: FieldToken) -> [String] {

@@ -72,7 +72,7 @@ final class LanePool {
     var now: Instant { loop.now }
 
     var copiesUnderWay: Int {
-        peers.values.reduce(0) { $0 + $1.messages.copies }
+        peers.values.reduce(0) { $0 + $1.messages.count }
     }
 
     // MARK: Turns
@@ -178,17 +178,12 @@ final class LanePool {
         }
         if peer.lane.isKept { node.watch.renewLater() }
         counts.repeatedFrames += peer.lane.repeatedFrames
-        let unwritten: [MessageCopy] = peer.end()
-        guard peer.endsWithConnection else { return node.sender.sendByStream(unwritten) }
-        for copy in unwritten {
-            copy.update(.failed, peer.isRefused ? .connectionRefused : .memberGone)
-        }
+        peer.end()
     }
 
-    /// Ends all lanes, and fails what they have not sent.
+    /// Ends all lanes.
     func shutDown() {
         relay.shutDown()
-        for message in peers.values.flatMap({ $0.abandonMessages() }) { message.abandon() }
         for peer in Array(peers.values) { drop(peer) }
     }
 
@@ -267,12 +262,15 @@ final class LanePool {
 
     // MARK: Received messages
 
-    func deliver(_ messages: [LaneArrivals.Message], from peer: PeerLane) {
+    func deliver(_ run: MessageRun, from peer: PeerLane) {
         guard takesMessages else { return }
-        node.counters[.laneMessagesReceived] += UInt64(messages.count)
+        node.counters[.laneMessagesReceived] += UInt64(run.payloads.count)
         let remote = acknowledgesManually ? loop.remote : nil
-        node.deliver(LaneArrivals(messages, of: peer.name.text, on: remote))
-        if remote == nil, let last = messages.last { peer.lane.accept(through: last.position) }
+        // A node without a delegate has neither the game nor an inbox.
+        let games: [PingPongMessage?] =
+            node.delegate == nil ? [] : PingPongMessage.all(in: run.payloads)
+        node.deliver(LaneArrivals(run, games, of: peer.name.text, on: remote))
+        if remote == nil { peer.lane.accept(through: run.last) }
     }
 
     /// Accepts the messages of a member up to this one, because the application has stored them.

@@ -182,30 +182,14 @@ final class PeerLane: DeadlineHandler {
     ///   - socket: the connection that caused the events; `nil` if time did.
     func handle(_ events: [LaneEvent], from socket: LaneSocket?) {
         guard !events.isEmpty else { return }
-        var arrived: [LaneArrivals.Message] = []
-        let hasDelegate: Bool = pool.node.delegate != nil
         for event in events where !isDropped {
-            // Consecutive messages are handed on together, before whatever follows them.
-            if case .message(let position, let payload, let topic) = event {
-                if arrived.isEmpty { arrived.reserveCapacity(min(events.count, 1_024)) }
-                arrived.append(
-                    LaneArrivals.Message(
-                        position: position,
-                        payload: payload,
-                        topic: topic,
-                        pingPong: hasDelegate ? PingPongMessage(payload: payload) : nil
-                    )
-                )
-                continue
-            }
-            if !arrived.isEmpty { pool.deliver(exchange(&arrived, with: []), from: self) }
             switch event {
             case .dial: pool.dial(self)
             case .askToDial: pool.detours.askToDial(self)
             case .dialRelays: pool.detours.dialRelays(for: self)
             case .opened: pool.opened(self, socket)
             case .ended(_, let end): pool.ended(socket, end, of: self)
-            case .message: break
+            case .messages(let run): pool.deliver(run, from: self)
             case .accepted(let frame): acknowledged(through: frame)
             case .call(let call): pool.node.calls.receive(call, from: self)
             case .reply(let reply):
@@ -219,19 +203,11 @@ final class PeerLane: DeadlineHandler {
             case .writable(let call): calls[call]?.pump()
             }
         }
-        if !arrived.isEmpty { pool.deliver(arrived, from: self) }
         while !isDropped, let call = lane.nextWritable() { calls[call]?.pump() }
         touch()
     }
 
     // MARK: Messages
-
-    /// Queues one copy of a message, if the lane has room.
-    func send(_ copy: MessageCopy) throws(LaneSendError) {
-        let frame: UInt64 = try lane.send(copy.message.payload, topic: copy.message.topic)
-        messages.add(copy, frame: frame)
-        touch()
-    }
 
     /// The peer's system has received every frame up to this one.
     func sent(through frame: UInt64) { messages.sent(through: frame) }
@@ -239,15 +215,19 @@ final class PeerLane: DeadlineHandler {
     /// The peer holds the messages of every frame up to this one.
     private func acknowledged(through frame: UInt64) {
         waitingSince = nil
-        let detour: String? = lane.relay?.text
-        messages.acknowledged(through: frame) { copy in
-            pool.counts.messagesAcknowledged += 1
-            copy.confirm(detour: detour)
-        }
+        let count: Int = messages.acknowledged(through: frame, detour: lane.relay?.text)
+        pool.counts.messagesAcknowledged += UInt64(count)
     }
 
-    /// Takes back a copy; returns `false` if some of it was written, so that it may still arrive.
-    func withdraw(_ copy: MessageCopy) -> Bool { messages.withdraw(copy, from: &lane) }
+    /// Takes back the copies of a queue of which nothing was written, so that none can arrive.
+    ///
+    /// - `evenIfWritten`: also forgets the other copies that are not sent.
+    func withdraw(_ queue: BatchQueue, within frames: ClosedRange<UInt64>, evenIfWritten: Bool)
+        -> [LaneCopy]
+    {
+        touch()
+        return messages.remove(queue, within: frames) { lane.withdraw($0.frame) || evenIfWritten }
+    }
 
     // MARK: Calls
 
@@ -297,10 +277,10 @@ final class PeerLane: DeadlineHandler {
 
     /// Ends the lane with its connections and calls.
     ///
-    /// - Returns: the copies that were not written, to be sent another way. The other copies may
-    ///   have arrived, and fail as `unconfirmed`.
-    func end() -> [MessageCopy] {
-        guard !isDropped else { return [] }
+    /// The copies that were not written are sent another way. The others may have arrived, and fail
+    /// as `unconfirmed`.
+    func end() {
+        guard !isDropped else { return }
         for socket in sockets { socket.abandon() }
         isDropped = true
         reportRoute()
@@ -311,26 +291,6 @@ final class PeerLane: DeadlineHandler {
         stalled = []
         self.calls = [:]
         for call in calls { call.dropped() }
-        var unwritten: [MessageCopy] = []
-        for (frame, copy) in messages.end(lane) {
-            if lane.wasWritten(frame) {
-                copy.update(.failed, .unconfirmed)
-            } else {
-                unwritten.append(copy)
-            }
-        }
-        return unwritten
-    }
-
-    /// Fails the messages of the lane that are not sent, because the node shuts down.
-    ///
-    /// - Returns: the messages, whose senders get their answer when all lanes have done so.
-    func abandonMessages() -> [OutgoingMessage] {
-        messages.end(lane).map { frame, copy in
-            if copy.recipient.status == .queued {
-                copy.update(.failed, lane.wasWritten(frame) ? .unconfirmed : .stopped)
-            }
-            return copy.message
-        }
+        messages.end(of: self)
     }
 }

@@ -79,9 +79,11 @@ extension NodeDelegate {
     }
 
     package func receive(together arrivals: LaneArrivals) {
-        for arrival in arrivals.messages {
-            let acknowledgement = arrivals.acknowledgement(through: arrival.position)
-            let message = arrivals.message(arrival)
+        for index in arrivals.run.payloads.indices {
+            let acknowledgement = arrivals.acknowledgement(
+                through: arrivals.run.position(at: index)
+            )
+            let message = arrivals.message(at: index)
             receive(.received(message, isGossip: false, acknowledgement: acknowledgement))
         }
     }
@@ -89,29 +91,17 @@ extension NodeDelegate {
 
 /// Consecutive messages that have come over one lane.
 package struct LaneArrivals: Sendable {
-    package struct Message: Sendable {
-        package let position: LanePosition
-        package let payload: [UInt8]
-        package let topic: String?
-        /// The payload as the game reads it, decoded once for the game and the inbox.
-        ///
-        /// `nil` in a node without a delegate, which has neither.
-        package let pingPong: PingPongMessage?
-    }
-
-    package let messages: [Message]
+    package let run: MessageRun
+    /// The payloads as the game reads them, decoded once for the game and the inbox.
+    ///
+    /// See `PingPongMessage.all`.
+    package let games: [PingPongMessage?]
     package let sender: String
     /// `nil` if the node acknowledges the messages itself.
     private let node: LoopRemote?
 
-    init(
-        _ messages: [Message],
-        of sender: String,
-        on node: LoopRemote?
-    ) {
-        self.messages = messages
-        self.sender = sender
-        self.node = node
+    init(_ run: MessageRun, _ games: [PingPongMessage?], of sender: String, on node: LoopRemote?) {
+        (self.run, self.games, self.sender, self.node) = (run, games, sender, node)
     }
 
     /// `nil` unless `NodeDelegate.acknowledgesMessages` is set.
@@ -119,13 +109,13 @@ package struct LaneArrivals: Sendable {
         node.map { ManualAcknowledgement(position, of: sender, on: $0) }
     }
 
-    func message(_ arrival: Message) -> ReceivedMessage {
+    func message(at index: Int) -> ReceivedMessage {
         ReceivedMessage(
-            payload: arrival.payload,
+            payload: run.payloads[index],
             source: nil,
             path: .lane,
             sender: sender,
-            topic: arrival.topic.map(MessageTopic.init(checked:))
+            topic: run.topic.map(MessageTopic.init(checked:))
         )
     }
 }

@@ -12,21 +12,13 @@ import Wire
 /// A lane takes as many as it has room for. Any other copy goes alone, after all earlier ones have
 /// arrived, because streams that are open at once overtake each other.
 final class BatchQueue {
-    private struct Copy {
-        /// The index of its message in the batch.
-        let message: Int
-        var status: DeliveryStatus = .queued
-        /// Whether the recipient confirms the copy, so that `sent` is not the last status.
-        var isConfirmable: Bool = false
-    }
-
     private enum Activity {
         /// Can go to any other; the queue stays here while earlier copies are on the lane.
         case idle
-        /// `LaneMessages` calls `fill(_:)` when the lane has room. Can go to idle.
+        /// `LaneMessages` calls `fill` when the lane has room. Can go to idle.
         case waitingForLane
-        /// The copy before `next` is on a stream, or in a packet. Can go to idle.
-        case sendingAlone
+        /// The message is on a stream, waits for one, or is in a packet. Can go to idle.
+        case alone(message: Int, MessagePath)
         /// A timer goes on. Can go to idle.
         case paused
     }
@@ -39,91 +31,103 @@ final class BatchQueue {
     private static let retryPause: Duration = .milliseconds(5)
 
     private unowned let node: LaneLoop
-    private let member: Membership.Member
+    private var share: Share
+    /// The recipient and its lane, as of the last look.
+    private(set) var member: Membership.Member
+    private var peer: PeerLane?
     /// `nil` once the sender has its answer, so that a silent recipient holds no other's payloads.
-    private var batch: OutgoingBatch?
-    private var copies: [Copy] = []
-    /// The results of the copies that have failed, by their position.
-    private var failures: [Int: Delivery] = [:]
-    /// The position of the first copy that has not begun.
-    private var next: Int = 0
-    /// Copies that have not come as far as the sender waits for.
-    private var incomplete: Int = 0
-    private var isDone: Bool = false
+    private(set) var batch: OutgoingBatch?
+    private var isSingle: Bool = false
     private var activity: Activity = .idle
-    private weak var peer: PeerLane?
-    /// The unacknowledged copies on the lane, which are those just before `next`.
-    private var onLane: Deque<(frame: UInt64, bytes: Int)> = []
-    /// How many of these the peer's system has received.
-    private var sentOnLane: Int = 0
+    private var isDone: Bool = false
+    private var results: CopyResults
+    /// The copies on the lane that the peer has not acknowledged, and the frames around them.
+    private var onLane: Int = 0
+    private var frames: ClosedRange<UInt64> = 0...0
+    /// The messages that the node has sent to itself, and not stored yet.
+    private var unstored: [Int] = []
+    /// The latest result of a single message, and who hears of it after the answer.
+    private var latest: Delivery?
+    private var follower: (listener: any BatchListener, place: Int)?
 
-    init(for member: Membership.Member, on node: LaneLoop) {
-        self.member = member
-        self.node = node
+    init(_ share: Share, on node: LaneLoop) {
+        (self.node, self.share, member) = (node, share, share.member)
+        results = CopyResults(
+            of: share.count,
+            for: share.member.name,
+            confirmsLocal: node.sender.local.areConfirmed
+        )
+        peer = node.lanes.peers[share.member.name]
     }
 
-    var count: Int { copies.count }
-    /// Copies on the lane that the peer has not acknowledged.
-    var unacknowledged: Int { onLane.count }
-
-    func append(_ messages: Range<Int>) { copies += messages.lazy.map { Copy(message: $0) } }
-
-    func start(in batch: OutgoingBatch) {
-        self.batch = batch
-        incomplete = copies.count
-        advance()
+    func start(in batch: OutgoingBatch, at now: Instant) {
+        (self.batch, isSingle) = (batch, batch.isSingle)
+        results.start(until: batch.confirm, at: now)
+        guard isSingle || node.loop.now < batch.deadline else { return }
+        sendNext(of: batch, isPresent: true)
     }
 
     // MARK: The next copy
 
+    func nextPath(ofBytes bytes: Int) -> MessagePath {
+        let node: LaneLoop = node
+        if member.name == node.name { return .local }
+        guard share.rest?.isReliable == true else { return .packet }
+        guard bytes <= LaneLimits.messageBytes else { return .stream }
+        return peer.map(node.lanes.carries) ?? node.lanes.carries(member) ? .lane : .stream
+    }
+
+    func hasRoom(for bytes: Int) -> Bool {
+        switch nextPath(ofBytes: bytes) {
+        case .lane: peer?.lane.hasRoom(for: bytes) ?? true
+        case .stream: node.sender.streams.hasRoom(at: member.endpoint)
+        case .packet, .local: true
+        }
+    }
+
     private func advance() {
-        guard case .idle = activity, let batch, !batch.isEnding, next < copies.count,
+        guard case .idle = activity, let batch, !batch.isEnding, share.hasRest,
             node.loop.now < batch.deadline
         else { return }
-        let message = batch.messages[copies[next].message]
-        var recipient = recipient(of: message)
-        if case .lane = recipient.path {
-            guard let present = node.members[member.name],
-                present.state != .left || node.isAddressable(present)
-            else {
-                return failRest()
-            }
-            if let peer = node.lanes.peer(present) {
-                (self.peer, activity) = (peer, .waitingForLane)
-                peer.messages.add(self)
-                return peer.touch()
-            }
-            recipient = recipient.byStream
+        let present: Membership.Member? = node.members[member.name]
+        member = present ?? member
+        if onLane == 0 { peer = node.lanes.peers[member.name] }
+        let isGone: Bool = present == nil || member.state == .left && !node.isAddressable(member)
+        sendNext(of: batch, isPresent: !isGone)
+    }
+
+    private func sendNext(of batch: OutgoingBatch, isPresent: Bool) {
+        guard let run = share.rest else { return }
+        let message: Int = run.messages.lowerBound
+        var path: MessagePath = nextPath(ofBytes: batch.payloads.range(at: message).count)
+        if path == .lane {
+            // A forwarder in front of a member that is gone would accept streams, and lose them.
+            guard isPresent else { return onLane == 0 ? end(with: .memberGone) : () }
+            if peer == nil { peer = node.lanes.peer(member) }
+            if let peer { return enter(peer) }
+            path = .stream
         }
-        guard onLane.isEmpty else { return }
-        if case .local = recipient.path { return deliverLocally(batch) }
-        guard node.sender.hasRoom(for: [recipient], bytes: message.payload.count) else {
+        guard onLane == 0 else { return }
+        let sender: MessageSender = node.sender
+        guard path != .local else { return deliverLocally(batch) }
+        guard isSingle || path == .packet || sender.streams.hasRoom(at: member.endpoint) else {
             return pause(for: Self.retryPause)
         }
-        sendAlone(message, to: recipient, until: batch.deadline)
-    }
-
-    /// Returns the recipient's present address and path.
-    private func recipient(of message: BatchMessage) -> OutgoingMessage.Recipient {
-        node.sender.recipient(
-            node.members[member.name] ?? member,
-            bytes: message.payload.count,
-            reliable: message.isReliable
-        )
-    }
-
-    /// Fails the copies that have not begun, because a member that is gone gets no new lane.
-    ///
-    /// A forwarder in front of the member would accept their streams, and lose them.
-    private func failRest() {
-        guard onLane.isEmpty else { return }
-        end(with: .memberGone)
-        next = copies.count
+        share.advance(by: 1)
+        activity = .alone(message: message, path)
+        guard path == .stream else {
+            return sender.send(packet: batch.payloads[message], to: member, for: self)
+        }
+        // A stream would drop the topic, and the message would reach the wrong application.
+        guard run.topic == nil || !LanePool.announcesLanes(member) else {
+            return endAlone(.unusableAddress, lacksLane: true)
+        }
+        sender.streams.queue(self)
     }
 
     /// Goes on in a later turn, so that a long batch does not hold up its thread.
     private func pause(for time: Duration = .zero) {
-        guard case .idle = activity, next < copies.count else { return }
+        guard case .idle = activity, share.hasRest else { return }
         activity = .paused
         node.loop.schedule(at: node.loop.now + time) { [weak self] in
             self?.activity = .idle
@@ -131,176 +135,196 @@ final class BatchQueue {
         }
     }
 
-    private func sendAlone(
-        _ message: BatchMessage,
-        to recipient: OutgoingMessage.Recipient,
-        until deadline: Instant
-    ) {
-        let position = next
-        next += 1
-        activity = .sendingAlone
-        var outgoing = MessageRequest(to: message.recipients, payload: message.payload)
-        outgoing.timeout = deadline - node.loop.now
-        outgoing.topic = message.topic?.name
-        outgoing.isOrdered = true
-        node.sender.start(outgoing, to: [recipient]) { [self] deliveries in
-            activity = .idle
-            if let failure = deliveries[0].failure {
-                failures[position] = delivery(position, .failed, failure, by: recipient.path)
-                failures[position]?.lacksLane = deliveries[0].lacksLane
-            }
-            copies[position].status = deliveries[0].status
-            incomplete -= 1
-            pause()
-            reportIfDone()
+    /// The message that needs a stream or a packet; `nil` once its copy has failed.
+    var messageAlone: Int? { if case .alone(let message, _) = activity { message } else { nil } }
+
+    /// Takes the result of a stream or a packet.
+    func endAlone(_ failure: DeliveryFailure?, lacksLane: Bool = false) {
+        guard case .alone(let message, let path) = activity else { return }
+        activity = .idle
+        if let failure {
+            fail(message, size(of: message), failure, by: path, lacksLane: lacksLane)
+        } else {
+            note(.sent, of: 1, bytes: size(of: message), by: path, after: .queued)
         }
+        pause()
+        reportIfDone()
     }
 
     private func deliverLocally(_ batch: OutgoingBatch) {
-        guard node.delegate?.hasRoomForMessages ?? true else { return pause(for: Self.retryPause) }
-        let (local, start): (LocalMessages, Int) = (node.sender.local, next)
-        var (messages, bytes): ([ReceivedMessage], Int) = ([], 0)
-        while next < min(copies.count, start + Self.localPerTurn), bytes < Self.localBytesPerTurn {
-            let message: BatchMessage = batch.messages[copies[next].message]
-            messages.append(local.message(message.payload, topic: message.topic))
-            bytes += message.payload.count
-            next += 1
+        guard isSingle || node.delegate?.hasRoomForMessages ?? true else {
+            return pause(for: Self.retryPause)
         }
-        let positions: Range<Int> = start..<next
-        let (status, failure) = local.deliver(messages) { [self] status, failure in
-            noteLocal(status, failure, at: positions, after: .sent)
-        }
-        if failure == nil { node.sender.count(sent: messages.count, bytes: bytes, by: .local) }
-        pause()
-        noteLocal(status, failure, at: positions, after: .queued)
-    }
-
-    /// Sets the status of copies for the node itself.
-    private func noteLocal(
-        _ status: DeliveryStatus,
-        _ failure: DeliveryFailure?,
-        at positions: Range<Int>,
-        after former: DeliveryStatus
-    ) {
-        if let failure {
-            for position in positions { fail(position, failure, by: .local, after: former) }
-        }
-        guard let confirm = batch?.confirm else { return }
-        let isConfirmable: Bool = node.sender.local.areConfirmed
-        for position in positions {
-            (copies[position].status, copies[position].isConfirmable) = (status, isConfirmable)
-        }
-        if status.satisfies(confirm, isConfirmable: isConfirmable),
-            !former.satisfies(confirm, isConfirmable: isConfirmable)
+        let local: LocalMessages = node.sender.local
+        var (messages, copies): ([ReceivedMessage], [(message: Int, bytes: Int)]) = ([], [])
+        var bytes: Int = 0
+        while let run = share.rest, messages.count < Self.localPerTurn,
+            bytes < Self.localBytesPerTurn
         {
-            incomplete -= positions.count
+            let payload: [UInt8] = batch.payloads[run.messages.lowerBound]
+            messages.append(
+                local.message(payload, topic: run.topic.map(MessageTopic.init(checked:)))
+            )
+            copies.append((run.messages.lowerBound, payload.count))
+            bytes += payload.count
+            share.advance(by: 1)
         }
+        func take(
+            _ status: DeliveryStatus,
+            _ failure: DeliveryFailure?,
+            after former: DeliveryStatus
+        ) {
+            guard let failure else {
+                return note(status, of: copies.count, bytes: bytes, by: .local, after: former)
+            }
+            for copy in copies {
+                fail(copy.message, copy.bytes, failure, by: .local, after: former)
+            }
+        }
+        let (status, failure) = local.deliver(messages) { [self] status, failure in
+            let stored = Set<Int>(copies.map(\.message))
+            unstored.removeAll(where: stored.contains)
+            take(status, failure, after: .sent)
+            reportIfDone()
+        }
+        if status == .sent, local.areConfirmed { unstored += copies.map(\.message) }
+        take(status, failure, after: .queued)
+        pause()
         reportIfDone()
     }
 
     // MARK: The lane
 
-    /// Queues copies on a lane, and leaves a part of its limits to single messages and calls.
-    ///
-    /// - Returns: the frames of these copies, and whether further ones wait for room.
-    func fill(_ lane: inout Lane) -> (frames: ClosedRange<UInt64>?, wantsMore: Bool) {
-        let messages = batch?.messages ?? []
-        let (first, start) = (lane.lastNumber + 1, next)
-        let frameLimit: Int = lane.settings.queueFrames / 4 * 3
-        let byteLimit: Int = lane.settings.queueBytes / 2
-        var (position, wantsMore) = (start, false)
-        // Swift checks each access to a property of a class, which would double the cost of a copy.
-        let copies: [Copy] = copies
-        var onLane: Deque<(frame: UInt64, bytes: Int)> = exchange(&self.onLane, with: [])
-        defer { self.onLane = onLane }
-        while position < copies.count {
-            let index: Int = copies[position].message
-            let bytes: Int = messages[index].payload.count
-            guard messages[index].isReliable, bytes <= LaneLimits.messageBytes else { break }
-            let held = lane.held
-            guard held.frames < frameLimit, held.bytes + bytes <= byteLimit,
-                let frame = try? lane.send(
-                    messages[index].payload,
-                    topic: messages[index].topic?.name
+    /// A single message takes the room that batches leave, or fails; a batch waits for its turn.
+    private func enter(_ peer: PeerLane) {
+        activity = .waitingForLane
+        peer.touch()
+        guard isSingle else { return peer.messages.add(self) }
+        guard peer.messages.fill(&peer.lane, from: self) else { return }
+        node.counters.drop("message-overloaded")
+        end(with: .overloaded)
+    }
+
+    /// Queues copies on a lane, and notes them; returns whether further ones wait for room.
+    func fill(_ lane: inout Lane, noting copies: inout Deque<LaneCopy>) -> Bool {
+        let payloads: Payloads = batch?.payloads ?? Payloads()
+        // A batch leaves a part of the lane's limits to single messages and calls.
+        let frameLimit: Int = isSingle ? .max : lane.settings.queueFrames / 4 * 3
+        let byteLimit: Int = isSingle ? .max : lane.settings.queueBytes / 2
+        let (first, before): (UInt64, Int) = (lane.lastNumber + 1, copies.count)
+        var wantsMore: Bool = false
+        while let run = share.rest, run.isReliable {
+            var count: Int = 0
+            for message in run.messages {
+                let range: Range<Int> = payloads.range(at: message)
+                guard range.count <= LaneLimits.messageBytes else { break }
+                let held: (frames: Int, bytes: Int) = lane.held
+                guard held.frames < frameLimit, held.bytes + range.count <= byteLimit,
+                    let frame = try? lane.send(payloads.bytes, at: range, topic: run.topic)
+                else {
+                    wantsMore = true
+                    break
+                }
+                copies.append(
+                    LaneCopy(queue: self, message: message, bytes: range.count, frame: frame)
                 )
-            else {
-                wantsMore = true
+                count += 1
+            }
+            share.advance(by: count)
+            guard count == run.messages.count else { break }
+        }
+        if copies.count > before {
+            frames = (onLane == 0 ? first : frames.lowerBound)...lane.lastNumber
+            onLane += copies.count - before
+            node.lanes.counts.messagesSent += UInt64(copies.count - before)
+        }
+        if !wantsMore { activity = .idle }
+        return wantsMore
+    }
+
+    /// The peer's system has received the next copies on the lane.
+    func noteSent(_ count: Int, bytes: Int) {
+        note(.sent, of: count, bytes: bytes, by: .lane, after: .queued)
+        reportIfDone()
+    }
+
+    /// The peer holds the first copies on the lane, which have come through `detour`.
+    func noteDelivered(_ count: Int, bytes: Int, after former: DeliveryStatus, detour: String?) {
+        onLane -= count
+        if let detour { batch?.detours[member.name.text] = detour }
+        note(.delivered, of: count, bytes: bytes, by: .lane, after: former, detour: detour)
+        if onLane == 0 { pause() }
+        reportIfDone()
+    }
+
+    /// Fails the copies that an ended lane has written; the others take another way.
+    func laneEnded(_ ended: PeerLane, with copies: [(copy: LaneCopy, status: DeliveryStatus)]) {
+        if case .waitingForLane = activity { activity = .idle }
+        (peer, onLane) = (nil, 0)
+        for (copy, status) in copies {
+            guard ended.lane.wasWritten(copy.frame) else {
+                share.rewind(to: copy.message)
                 break
             }
-            onLane.append((frame, bytes))
-            position += 1
+            fail(copy.message, copy.bytes, .unconfirmed, by: .lane, after: status)
         }
-        next = position
-        node.lanes.counts.messagesSent += UInt64(position - start)
-        if !wantsMore { activity = .idle }
-        return (position > start ? first...lane.lastNumber : nil, wantsMore)
-    }
-
-    /// Notes that the peer's system has received every frame up to this one.
-    func sent(through frame: UInt64) {
-        noteSent(through: frame)
+        guard ended.endsWithConnection, share.hasRest else {
+            advance()
+            return reportIfDone()
+        }
+        failRest(ended.isRefused ? .connectionRefused : .memberGone, by: .lane)
         reportIfDone()
     }
 
-    private func noteSent(through frame: UInt64) {
-        var (end, bytes) = (sentOnLane, 0)
-        for copy in onLane[end...] {
-            guard copy.frame <= frame else { break }
-            bytes += copy.bytes
-            end += 1
-        }
-        note(.sent, for: sentOnLane..<end, completes: .sent)
-        node.sender.count(sent: end - sentOnLane, bytes: bytes, by: .lane)
-        sentOnLane = end
+    // MARK: Results
+
+    private func size(of message: Int) -> Int { batch?.payloads.range(at: message).count ?? 0 }
+
+    private func note(
+        _ status: DeliveryStatus,
+        of count: Int,
+        bytes: Int,
+        by path: MessagePath,
+        after former: DeliveryStatus,
+        detour: String? = nil
+    ) {
+        if former == .queued { node.sender.count(sent: count, bytes: bytes, by: path) }
+        results.move(count, from: former, to: status, by: path)
+        if isSingle { report(results.delivery(status, bytes: bytes, by: path, detour: detour)) }
     }
 
-    /// Notes that the peer holds the messages of every frame up to this one.
-    func acknowledged(through frame: UInt64) {
-        noteSent(through: frame)
-        let count = onLane.firstIndex { $0.frame > frame } ?? onLane.count
-        note(.delivered, for: 0..<count, completes: .delivered)
-        node.lanes.counts.messagesAcknowledged += UInt64(count)
-        if let relay = peer?.lane.relay { batch?.detours[member.name.text] = relay.text }
-        onLane.removeFirst(count)
-        sentOnLane -= count
-        if onLane.isEmpty { pause() }
-        reportIfDone()
+    private func fail(
+        _ message: Int,
+        _ bytes: Int,
+        _ failure: DeliveryFailure,
+        by path: MessagePath,
+        after former: DeliveryStatus = .queued,
+        lacksLane: Bool = false
+    ) {
+        var result: Delivery = results.delivery(.failed, bytes: bytes, by: path)
+        (result.failure, result.lacksLane) = (failure, lacksLane)
+        node.sender.count(failed: result, after: former)
+        results.move(1, from: former, to: .failed, by: path)
+        guard !isSingle else { return report(result) }
+        if batch != nil { results.keep(result, of: message) }
     }
 
-    /// Sets the status of the copies at these indices of `onLane`.
-    private func note(_ status: DeliveryStatus, for range: Range<Int>, completes: Confirmation) {
-        guard let batch else { return }
-        let first = next - onLane.count
-        var copies: [Copy] = exchange(&self.copies, with: [])
-        for position in first + range.lowerBound..<first + range.upperBound {
-            (copies[position].status, copies[position].isConfirmable) = (status, true)
+    /// Fails the copies that have not begun; by default each names the path that it would take.
+    private func failRest(_ failure: DeliveryFailure, by path: MessagePath? = nil) {
+        while let message = share.rest?.messages.lowerBound {
+            let bytes: Int = size(of: message)
+            fail(message, bytes, failure, by: path ?? nextPath(ofBytes: bytes))
+            share.advance(by: 1)
         }
-        self.copies = copies
-        if batch.confirm == completes { incomplete -= range.count }
     }
 
-    /// Fails the copies that a lane has written before it ended; the others take another path.
-    func laneEnded(_ lane: borrowing Lane) {
-        if case .waitingForLane = activity { activity = .idle }
-        while batch?.isEnding == false, let last = onLane.last, !lane.wasWritten(last.frame) {
-            onLane.removeLast()
-            next -= 1
-        }
-        failOnLane(from: 0)
-        peer = nil
-        pause()
-        reportIfDone()
+    private func report(_ delivery: consuming Delivery) {
+        guard let follower else { return latest = delivery }
+        follower.listener.note(delivery, at: follower.place)
     }
 
-    /// Fails the copies from this index of `onLane` on, which may have arrived.
-    private func failOnLane(from start: Int) {
-        let first = next - onLane.count
-        for index in start..<onLane.count {
-            let wasSent = index < sentOnLane
-            fail(first + index, .unconfirmed, by: .lane, after: wasSent ? .sent : .queued)
-            if !wasSent || batch?.confirm == .delivered { incomplete -= 1 }
-        }
-        (onLane, sentOnLane) = ([], 0)
+    private func reportIfDone() {
+        if results.open <= 0, !exchange(&isDone, with: true) { batch?.queueIsDone() }
     }
 
     // MARK: The end
@@ -308,85 +332,43 @@ final class BatchQueue {
     /// Fails the copies that are not written; written ones stay pending, unless the node stops.
     func end(with failure: DeliveryFailure) {
         guard let batch else { return }
-        let isRefused = failure == .timedOut && peer?.isRefused == true
-        if let peer {
-            while let last = onLane.last, peer.lane.withdraw(last.frame) {
-                onLane.removeLast()
-                next -= 1
+        let cause: DeliveryFailure =
+            failure == .timedOut && peer?.isRefused == true ? .connectionRefused : failure
+        if case .waitingForLane = activity { peer?.messages.stopWaiting(self) }
+        if case .alone(let message, let path) = activity {
+            activity = .idle
+            fail(message, size(of: message), failure, by: path)
+            node.sender.streams.dropFailedCopies(for: member.endpoint)
+        }
+        activity = .idle
+        if let peer, onLane > 0 {
+            for copy in peer.withdraw(self, within: frames, evenIfWritten: failure == .stopped) {
+                let isWritten: Bool = peer.lane.wasWritten(copy.frame)
+                fail(copy.message, copy.bytes, isWritten ? .unconfirmed : cause, by: .lane)
+                onLane -= 1
             }
-            peer.messages.remove(self, keepingThrough: onLane.last?.frame ?? 0)
-            peer.touch()
         }
-        for position in next..<copies.count where failures[position] == nil {
-            let path = recipient(of: batch.messages[copies[position].message]).path
-            fail(position, isRefused ? .connectionRefused : failure, by: path, after: .queued)
-        }
-        if failure == .stopped { failOnLane(from: sentOnLane) }
-        incomplete = 0
-        // The stream needs no cancel: it has the batch's deadline, and ends when the node stops.
-        if case .sendingAlone = activity { incomplete = 1 }
-        reportIfDone()
+        failRest(cause)
+        if !exchange(&isDone, with: true) { batch.queueIsDone() }
     }
 
-    private func fail(
-        _ position: Int,
-        _ failure: DeliveryFailure,
-        by path: MessagePath,
-        after former: DeliveryStatus
-    ) {
-        let delivery = delivery(position, .failed, failure, by: path)
-        node.sender.count(delivery, after: former)
-        guard batch != nil else { return }
-        copies[position].status = .failed
-        failures[position] = delivery
-    }
-
-    private func reportIfDone() {
-        guard incomplete <= 0, !isDone else { return }
-        isDone = true
-        batch?.queueIsDone()
-    }
-
-    private func delivery(
-        _ position: Int,
-        _ status: DeliveryStatus,
-        _ failure: DeliveryFailure?,
-        by path: MessagePath
-    ) -> Delivery {
-        Delivery(
-            recipient: member.name.text,
-            path: path,
-            bytes: batch?.messages[copies[position].message].payload.count ?? 0,
-            elapsed: batch?.elapsed ?? .zero,
-            status: status,
-            isConfirmable: path == .lane || path == .local && node.sender.local.areConfirmed,
-            failure: failure
-        )
+    /// Returns the result of a single message; the listener hears what becomes of it later.
+    func leaveBatch(reportingTo listener: (any BatchListener)?, at place: Int) -> Delivery {
+        defer { (batch, follower) = (nil, listener.map { ($0, place) }) }
+        return latest.take() ?? results.delivery(.queued, bytes: size(of: 0), by: .lane)
     }
 
     /// Reports the copies; from now on the queue only counts what becomes of those on the lane.
     func leaveBatch(addingTo result: inout BatchResult) {
-        let waitsForDelivery = batch?.confirm == .delivered
-        let path: MessagePath = member.name == node.name ? .local : .lane
-        for (position, copy) in copies.enumerated() {
-            switch copy.status {
-            case .delivered:
-                result.sent += 1
-                result.delivered += 1
-            case .failed:
-                result.failed += 1
-                guard let delivery = failures[position] else { continue }
-                result.incomplete.append(.init(index: copy.message, delivery: delivery))
-            case .sent, .queued:
-                if case .sent = copy.status {
-                    result.sent += 1
-                    guard waitsForDelivery, copy.isConfirmable else { continue }
-                }
-                result.pending += 1
-                let delivery = delivery(position, copy.status, nil, by: path)
-                result.incomplete.append(.init(index: copy.message, delivery: delivery))
-            }
-        }
-        (batch, copies, failures) = (nil, [], [:])
+        defer { batch = nil }
+        let unconfirmed: [(copy: LaneCopy, status: DeliveryStatus)] =
+            onLane > 0 ? peer?.messages.copies(of: self, within: frames) ?? [] : []
+        results.report(
+            to: &result,
+            unconfirmed: unconfirmed.map { ($0.copy.message, $0.copy.bytes, $0.status, .lane) }
+                + unstored.map { ($0, size(of: $0), .sent, .local) }
+        )
+        let own: Int = unconfirmed.reduce(0) { $0 + $1.copy.bytes }
+        if onLane > 0, 2 * own < batch?.payloads.bytes.count ?? 0 { peer?.lane.unshare(frames) }
     }
 }

@@ -7,7 +7,7 @@ import Wire
 /// Hands the messages that this node sends to itself to the application, and waits until the
 /// delegate has stored them.
 ///
-/// `MessageSender` and `BatchQueue` send through it. The delegate limits how many messages wait.
+/// A `BatchQueue` sends through it. The delegate limits how many messages wait.
 final class LocalMessages {
     /// Receives the last status of messages that were `sent`.
     typealias Completion = (DeliveryStatus, DeliveryFailure?) -> Void

@@ -8,20 +8,26 @@ import Wire
 
 /// Sends the application's messages (protocol §17: SendReliable, SendBestEffort).
 ///
-/// `send(_:_:)` finds the recipients and chooses how each copy travels: by lane, by a stream of its
-/// own, as a packet, or within this node. `OutgoingMessage` keeps the state of the copies.
+/// Every order is a batch, and a single message is a batch of one. The thread of the first
+/// recipient checks it, and sorts its copies into a `Share` for each recipient. On that recipient's
+/// thread, a `BatchQueue` then sends each copy by lane, by a stream of its own, as a packet, or
+/// within this node. For example, 1,000 lines for `a` and `b` are one buffer and two queues; the
+/// lanes of both members write their frames from that buffer.
 final class MessageSender {
+    /// How long a lane keeps trying; longer than a member may be silent and still count as alive.
+    private static let broadcastTimeout = Duration.seconds(60)
+
     private unowned let node: LaneLoop
     let streams: StreamSends
-    let batches: BatchSender
     let local: LocalMessages
-    /// The copies whose packets are with the gossip thread, which has the socket.
-    private var packets = Slots<MessageCopy>()
+    /// The batches whose senders wait for their answer.
+    private var batches = Slots<OutgoingBatch>()
+    /// The queues whose packets are with the gossip thread, which has the socket.
+    private var packets = Slots<BatchQueue>()
 
     init(_ node: LaneLoop) {
         self.node = node
         streams = StreamSends(node)
-        batches = BatchSender(node)
         local = LocalMessages(node)
     }
 
@@ -32,252 +38,191 @@ final class MessageSender {
             - node.framing.packetEncoder.overhead
     }
 
-    /// Sends one message, and calls `completion` once, on any traffic thread, perhaps at once.
-    func send(
-        _ outgoing: MessageRequest,
-        _ completion: @escaping @Sendable (Result<[Delivery], SendError>) -> Void
-    ) {
-        guard outgoing.claim?.take() ?? true else { return completion(.failure(.cancelled)) }
-        let members: [Membership.Member]
-        do throws(SendError) {
-            try checkSize(
-                of: outgoing.payload,
-                reliable: outgoing.reliable,
-                hasTopic: outgoing.topic != nil
-            )
-            members = try self.members(of: outgoing.recipients)
-        } catch {
-            return completion(.failure(error))
+    /// Checks all messages, and then sends them.
+    func send(_ order: SendOrder) {
+        guard order.batch.claim?.take() ?? true else { return order.refuse(.cancelled) }
+        let node: LaneLoop = node
+        let shares: [Share]
+        do throws(BatchError) { shares = try self.shares(of: order.batch) } catch {
+            return order.refuse(error)
         }
-        guard members.allSatisfy({ node.owns($0.name) }) else {
-            return SplitMessage.send(outgoing, to: members, by: node.threads) {
-                completion(.success($0))
-            }
+        guard order.batch.isSingle else { return sendWithinLoad(order, shares) }
+        guard shares.allSatisfy({ node.owns($0.member.name) }) else {
+            return SplitOrder.send(order, as: shares, from: node) {}
         }
-        let recipients: [OutgoingMessage.Recipient] = recipients(members, of: outgoing)
-        guard hasRoom(for: recipients, bytes: outgoing.payload.count) else {
-            node.counters.drop("relay-overloaded")
-            return completion(.failure(.overloaded))
+        let queues: [BatchQueue] = shares.map { BatchQueue($0, on: node) }
+        guard hasRoom(for: queues, bytes: order.batch.payloads.bytes.count) else {
+            return refuseOverload(order)
         }
-        start(outgoing, to: recipients) { completion(.success($0)) }
+        start(order.batch, queues, for: order)
     }
 
-    /// Sends this thread's copies of a message that was checked; without room, they fail.
-    func send(
-        _ outgoing: MessageRequest,
-        to members: [Membership.Member],
-        _ completion: @escaping ([Delivery]) -> Void
-    ) {
-        let recipients: [OutgoingMessage.Recipient] = recipients(members, of: outgoing)
-        guard !hasRoom(for: recipients, bytes: outgoing.payload.count) else {
-            return start(outgoing, to: recipients, completion)
-        }
-        node.counters.drop("message-overloaded")
-        let message = OutgoingMessage(outgoing, to: recipients, on: node, completion)
-        for index in recipients.indices {
-            MessageCopy(message: message, index: index).update(.failed, .overloaded)
+    /// A batch waits for room, so the number of batches is limited instead.
+    private func sendWithinLoad(_ order: SendOrder, _ shares: [Share]) {
+        let load: BatchLoad = node.threads.batchLoad
+        let copies: Int = shares.reduce(0) { $0 + $1.count }
+        let bytes: Int = order.batch.payloads.bytes.count
+        guard load.take(copies: copies, bytes: bytes) else { return refuseOverload(order) }
+        SplitOrder.send(order, as: shares, from: node) {
+            load.release(copies: copies, bytes: bytes)
         }
     }
 
-    /// Fails what is not sent and is on no lane, because the node shuts down.
-    func shutDown() {
-        local.shutDown()
-        batches.shutDown()
-        streams.shutDown()
-        for copy in packets.all { copy.message.abandon() }
+    private func refuseOverload(_ order: SendOrder) {
+        node.counters.drop("relay-overloaded")
+        order.refuse(.overloaded)
     }
 
-    func checkSize(of payload: [UInt8], reliable: Bool, hasTopic: Bool) throws(SendError) {
-        let reliableLimit: Int = hasTopic ? LaneLimits.messageBytes : WireLimits.userMessageBytes
-        let limit: Int = reliable ? reliableLimit : bestEffortLimit
-        guard payload.count <= limit else { throw .payloadTooLarge(limit: limit) }
-    }
-
-    /// Hands each copy of a message that was checked to its path.
-    func start(
-        _ outgoing: MessageRequest,
-        to recipients: [OutgoingMessage.Recipient],
-        _ completion: @escaping ([Delivery]) -> Void
-    ) {
-        let message = OutgoingMessage(outgoing, to: recipients, on: node, completion)
-        lazy var packet = Message.user(outgoing.payload).encoded()
-        for (index, recipient) in recipients.enumerated() {
-            let copy = MessageCopy(message: message, index: index)
-            switch recipient.path {
-            case .lane: sendByLane(copy)
-            case .stream: streams.queue(copy)
-            case .packet: send(packet, as: copy)
-            case .local:
-                let topic: MessageTopic? = outgoing.topic.map(MessageTopic.init(checked:))
-                let own: ReceivedMessage = local.message(outgoing.payload, topic: topic)
-                let (status, failure) = local.deliver([own]) { copy.update($0, $1) }
-                copy.update(status, failure)
-            }
-        }
-        streams.dialWaiting()
-        message.startTimer()
-    }
-
-    /// Whether the queues have room for the whole message.
+    /// Whether there is room for the whole of a single message.
     ///
     /// The full queue of one peer refuses only messages to that peer alone. In a message to
     /// several members, just the copy for that peer fails.
-    func hasRoom(for recipients: [OutgoingMessage.Recipient], bytes: Int) -> Bool {
-        if recipients.count == 1 {
-            switch recipients[0].path {
-            case .lane: return node.lanes.hasRoom(bytes, for: recipients[0].name)
-            case .stream where streams.isFull(for: recipients[0].endpoint): return false
-            case .stream, .packet, .local: break
-            }
-        }
-        let copies = recipients.count { $0.path == .stream }
-        return copies == 0 || streams.waitingCopies + copies <= StreamSends.waitingLimit
+    private func hasRoom(for queues: [BatchQueue], bytes: Int) -> Bool {
+        guard queues.count > 1 else { return queues.first?.hasRoom(for: bytes) ?? true }
+        return streams.hasRoom(for: queues.count { $0.nextPath(ofBytes: bytes) == .stream })
     }
 
-    private func send(_ packet: [UInt8], as copy: MessageCopy) {
-        let recipient: OutgoingMessage.Recipient = copy.recipient
-        let bytes = node.framing.packetEncoder.encode(packet, checksum: recipient.takesChecksum)
-        node.counters.messages.add(.sent, .packet, .user)
-        let slot: Int = packets.insert(copy)
-        let result = PacketResult(ifNodeEnds: .stopped) { [remote = node.loop.remote] failure in
-            remote.postToLanes {
-                $0.sender.packets.remove(at: slot)?.update(
-                    failure == nil ? .sent : .failed,
-                    failure
-                )
-            }
-        }
-        node.tellGossip { node in
-            node.packets.queue(bytes, to: recipient.endpoint, for: result)
-            node.scheduleFlush()
-        }
+    /// Sends this thread's shares of a batch that was checked.
+    func start(_ batch: MessageBatch, _ shares: [Share], for listener: any BatchListener) {
+        start(batch, shares.map { BatchQueue($0, on: node) }, for: listener)
     }
 
-    private func sendByLane(_ copy: MessageCopy) {
-        guard let member = node.members[copy.recipient.name],
-            let peer = node.lanes.peer(member)
-        else { return streams.queue(copy) }
-        do throws(LaneSendError) {
-            try peer.send(copy)
-            node.lanes.counts.messagesSent += 1
-        } catch {
-            node.counters.drop("message-overloaded")
-            copy.update(.failed, .overloaded)
-        }
+    private func start(
+        _ batch: MessageBatch,
+        _ queues: [BatchQueue],
+        for listener: (any BatchListener)?
+    ) {
+        let outgoing = OutgoingBatch(batch, queues, on: node.loop, for: listener)
+        outgoing.start(at: batches.insert(outgoing), of: self)
     }
 
-    /// Sends copies over streams whose lane ended before it had written them.
-    func sendByStream(_ copies: [MessageCopy]) {
-        guard !copies.isEmpty else { return }
-        for copy in copies { streams.queue(copy) }
-        streams.dialWaiting()
-    }
-
-    /// Completes a message whose deadline has come, and fails its copies that are not written.
-    func expire(_ message: OutgoingMessage) {
-        for (index, recipient) in message.recipients.enumerated() where recipient.status == .queued
-        {
-            let copy = MessageCopy(message: message, index: index)
-            // A copy that its lane has written may still arrive, so it has not failed.
-            let peer = recipient.path == .lane ? node.lanes.peers[recipient.name] : nil
-            if recipient.path == .lane, peer?.withdraw(copy) != true { continue }
-            copy.update(.failed, peer?.isRefused == true ? .connectionRefused : .timedOut)
-            streams.dropFailedCopies(for: recipient.endpoint)
-        }
-        message.complete()
-    }
-
-    /// Counts that a copy has come further than `former`.
-    func count(_ delivery: Delivery, after former: DeliveryStatus) {
-        guard former == .queued || delivery.failure != nil else { return }
-        node.counters.outcomes.add(delivery)
-        guard former == .queued else { return }
-        guard delivery.failure == nil else { return node.counters[.messagesFailed] += 1 }
-        node.counters[.messagesSent] += 1
-        node.counters[.messageBytesSent] += UInt64(delivery.bytes)
-    }
-
-    /// Counts copies that were queued and are sent now, with the bytes of all.
-    func count(sent copies: Int, bytes: Int, by path: MessagePath) {
-        node.counters.outcomes.add(sent: copies, by: path)
-        node.counters[.messagesSent] += UInt64(copies)
-        node.counters[.messageBytesSent] += UInt64(bytes)
-    }
+    func forget(batchAt slot: Int) { batches.remove(at: slot) }
 
     /// Queues a broadcast for those of the members that belong to this thread, or for none of them.
     ///
     /// Returns how many get no copy for lack of room.
     func broadcast(_ payload: [UInt8], to members: [Membership.Member]) -> Int {
         let own: [Membership.Member] = members.filter { node.owns($0.name) }
-        var outgoing = MessageRequest(to: .everyoneElse, payload: payload)
-        outgoing.timeout = Self.broadcastTimeout
-        let recipients: [OutgoingMessage.Recipient] = recipients(own, of: outgoing)
+        let batch = MessageBatch(
+            MessageRequest(to: .everyoneElse, payload: payload, timeout: Self.broadcastTimeout)
+        )
+        let queues: [BatchQueue] = own.map {
+            BatchQueue(Share(batch.runs[0].run, for: $0), on: node)
+        }
         guard own.allSatisfy({ node.lanes.hasRoom(payload.count, for: $0.name) }),
-            hasRoom(for: recipients, bytes: payload.count)
+            hasRoom(for: queues, bytes: payload.count)
         else { return own.count }
-        start(outgoing, to: recipients) { _ in }
+        start(batch, queues, for: nil)
         return 0
     }
 
-    /// How long a lane keeps trying; longer than a member may be silent and still count as alive.
-    private static let broadcastTimeout = Duration.seconds(60)
+    /// Has the gossip thread send a copy, and tells the queue the result.
+    func send(packet payload: [UInt8], to member: Membership.Member, for queue: BatchQueue) {
+        let bytes: [UInt8] = node.framing.packetEncoder.encode(
+            Message.user(payload).encoded(),
+            // Protocol §5.3
+            checksum: member.versions.protocolMax >= 5
+        )
+        node.counters.messages.add(.sent, .packet, .user)
+        let slot: Int = packets.insert(queue)
+        let result = PacketResult(ifNodeEnds: .stopped) { [remote = node.loop.remote] failure in
+            remote.postToLanes { $0.sender.packets.remove(at: slot)?.endAlone(failure) }
+        }
+        node.tellGossip { node in
+            node.packets.queue(bytes, to: member.endpoint, for: result)
+            node.scheduleFlush()
+        }
+    }
+
+    /// Fails what is not sent, because the node shuts down.
+    func shutDown() {
+        local.shutDown()
+        for batch in batches.all { batch.end(with: .stopped) }
+        streams.shutDown()
+    }
+
+    // MARK: Counting
+
+    /// Counts a copy that has failed, and had come as far as `former`.
+    func count(failed delivery: Delivery, after former: DeliveryStatus) {
+        node.counters.outcomes.add(delivery)
+        if former == .queued { node.counters[.messagesFailed] += 1 }
+    }
+
+    /// Counts copies that were queued and are sent now, with the bytes of all.
+    func count(sent copies: Int, bytes: Int, by path: MessagePath) {
+        let node: LaneLoop = node
+        node.counters.outcomes.add(sent: copies, by: path)
+        node.counters[.messagesSent] += UInt64(copies)
+        node.counters[.messageBytesSent] += UInt64(bytes)
+    }
 
     // MARK: Recipients
 
-    private func recipients(_ members: [Membership.Member], of outgoing: MessageRequest)
-        -> [OutgoingMessage.Recipient]
+    /// Checks every message, and sorts the copies by recipient.
+    private func shares(of batch: MessageBatch) throws(BatchError) -> [Share] {
+        var shares: [Share] = []
+        var places: [MemberName: Int] = [:]
+        // Looked up once: it sorts the whole table.
+        var others: [Membership.Member]?
+        var copies: Int = 0
+        for (run, recipients) in batch.runs {
+            let former: Int = copies
+            func add(_ member: Membership.Member) {
+                copies += 1
+                // The recipients of one run differ.
+                guard batch.runs.count > 1 else { return shares.append(Share(run, for: member)) }
+                if let place = places[member.name] { return shares[place].add(run) }
+                places[member.name] = shares.count
+                shares.append(Share(run, for: member))
+            }
+            try checkSizes(of: run.messages.prefix(1), in: run, batch.payloads)
+            if case .named(let names) = recipients {
+                do throws(SendError) { try forEachMember(named: names, add) } catch {
+                    throw .invalidMessage(index: run.messages.lowerBound, error)
+                }
+            } else {
+                others = others ?? node.members.others
+                others?.forEach(add)
+            }
+            try checkSizes(of: run.messages.dropFirst(), in: run, batch.payloads)
+            copies = former + (copies - former) * run.messages.count
+            guard copies <= MessageBatch.copyLimit || batch.isSingle else {
+                throw .tooManyCopies(limit: MessageBatch.copyLimit)
+            }
+        }
+        return shares
+    }
+
+    private func checkSizes(of messages: Range<Int>, in run: MessageBatch.Run, _ payloads: Payloads)
+        throws(BatchError)
     {
-        members.map { recipient($0, bytes: outgoing.payload.count, reliable: outgoing.reliable) }
+        let limit: Int =
+            !run.isReliable
+            ? bestEffortLimit
+            : run.topic == nil ? WireLimits.userMessageBytes : LaneLimits.messageBytes
+        guard payloads.bytes.count > limit,
+            let index = messages.first(where: { payloads.range(at: $0).count > limit })
+        else { return }
+        throw .invalidMessage(index: index, .payloadTooLarge(limit: limit))
     }
 
-    private func members(of recipients: Recipients) throws(SendError) -> [Membership.Member] {
-        guard case .named(let names) = recipients else { return node.members.others }
-        return try members(named: names) { $0 }
-    }
-
-    /// Transforms each named member once; throws unless all take messages.
-    func members<Value>(
-        named names: [String],
-        _ transform: (Membership.Member) -> Value
-    ) throws(SendError) -> [Value] {
+    /// Visits each named member once; throws unless all take messages.
+    private func forEachMember(named names: [String], _ visit: (Membership.Member) -> Void)
+        throws(SendError)
+    {
+        let node: LaneLoop = node
         var unknown: [String] = []
         var away: [String] = []
-        var found: [Value] = []
         var seen: Set<MemberName> = []
         for name in names where names.count == 1 || seen.insert(MemberName(name)).inserted {
             guard let member = node.members[MemberName(name)] else {
                 unknown.append(name)
                 continue
             }
-            if node.isAddressable(member) {
-                found.append(transform(member))
-            } else {
-                away.append(name)
-            }
+            if node.isAddressable(member) { visit(member) } else { away.append(name) }
         }
         guard unknown.isEmpty else { throw .unknownMembers(unknown) }
         guard away.isEmpty else { throw .membersNotAlive(away) }
-        return found
-    }
-
-    func recipient(
-        _ member: Membership.Member,
-        bytes: Int,
-        reliable: Bool
-    ) -> OutgoingMessage.Recipient {
-        let path: MessagePath = path(to: member, bytes: bytes, reliable: reliable)
-        return OutgoingMessage.Recipient(
-            name: member.name,
-            endpoint: member.endpoint,
-            takesChecksum: member.versions.protocolMax >= 5,
-            confirmsLocally: path == .local && local.areConfirmed,
-            path: path
-        )
-    }
-
-    private func path(to member: Membership.Member, bytes: Int, reliable: Bool) -> MessagePath {
-        if member.name == node.name { return .local }
-        guard reliable else { return .packet }
-        return bytes <= LaneLimits.messageBytes && node.lanes.carries(member) ? .lane : .stream
     }
 }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Reactor
-
-/// Sends many messages in one call; `BatchSender` carries them out.
+/// Sends many messages in one call; `MessageSender` carries them out.
 extension Node {
     /// Sends messages in their order, many times faster than a call for each.
     ///
@@ -28,24 +26,14 @@ extension Node {
         let result: Result<BatchResult, BatchError> = await Promise.wait(
             ifNodeEnds: .failure(.stopped),
             ifCancelled: .failure(.cancelled)
-        ) { post(outgoing, $0) }
+        ) { answer in threads.send(SendOrder(outgoing) { answer.fulfil($0) }) }
         return try result.get()
     }
 
     /// Sends a batch, and waits for its result also in a cancelled task.
     package func send(_ outgoing: MessageBatch) async -> Result<BatchResult, BatchError> {
         await withCheckedContinuation { continuation in
-            post(
-                outgoing,
-                Promise(ifNodeEnds: .failure(.stopped)) { continuation.resume(returning: $0) }
-            )
-        }
-    }
-
-    private func post(_ outgoing: MessageBatch, _ answer: Promise<Result<BatchResult, BatchError>>)
-    {
-        threads.remote(of: outgoing.messages.first?.recipients).postToLanes { node in
-            node.sender.batches.send(outgoing) { answer.fulfil($0) }
+            threads.send(SendOrder(outgoing) { continuation.resume(returning: $0) })
         }
     }
 }
@@ -75,24 +63,6 @@ public struct BatchMessage: Sendable, Equatable {
     public init(_ payload: [UInt8], to recipients: Recipients, topic: MessageTopic) {
         self.init(payload, to: recipients)
         self.topic = topic
-    }
-}
-
-/// A batch to send, with its options.
-package struct MessageBatch: Sendable {
-    /// Copies of one batch.
-    package static let copyLimit: Int = 100_000
-
-    package let messages: [BatchMessage]
-    package let confirm: Confirmation
-    package let timeout: Duration
-    /// The node sends the batch only if it is the first to take the claim.
-    package var claim: RequestClaim?
-
-    package init(messages: [BatchMessage], confirm: Confirmation, timeout: Duration) {
-        self.messages = messages
-        self.confirm = confirm
-        self.timeout = timeout
     }
 }
 

@@ -4,7 +4,7 @@ import JSONText
 import Reactor
 import Synchronization
 
-/// Sends the program's messages; `MessageSender` carries them out.
+/// Sends the program's messages; each is a batch of one for `MessageSender`.
 extension Node {
     /// Sends one message to one, several, or all other members.
     ///
@@ -250,6 +250,27 @@ public enum DeliveryStatus: String, Sendable {
     case delivered
     /// The copy is not sent again. ``Delivery/failure`` says whether it may have arrived.
     case failed
+}
+
+/// The rules for the status of a copy, which pingd's `DeliveryTracker` follows too.
+extension DeliveryStatus {
+    /// Whether a copy can go from `former` to this status; `delivered` and `failed` are final.
+    package func isLater(than former: DeliveryStatus) -> Bool {
+        switch former {
+        case .queued: self != .queued
+        case .sent: self == .delivered || self == .failed
+        case .delivered, .failed: false
+        }
+    }
+
+    /// Whether a sender that waits for `confirmation` stops waiting at this status.
+    package func satisfies(_ confirmation: Confirmation, isConfirmable: Bool) -> Bool {
+        switch self {
+        case .queued: false
+        case .sent: confirmation == .sent || !isConfirmable
+        case .delivered, .failed: true
+        }
+    }
 }
 
 /// Why a copy of a message failed.

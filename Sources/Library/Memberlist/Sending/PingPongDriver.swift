@@ -43,11 +43,8 @@ final class PingPongDriver {
     }
 
     /// Plays the messages of a lane, and prints their lines together.
-    func receive(_ arrivals: [LaneArrivals.Message]) {
-        for index in arrivals.indices {
-            guard let message = arrivals[index].pingPong, arrivals[index].topic == nil else {
-                continue
-            }
+    func receive(_ messages: [PingPongMessage?]) {
+        for case let message? in messages {
             message.appendReceivedLine(to: &lines)
             if let answer = game.answer(to: message) { carryOut([answer]) }
         }
@@ -70,7 +67,7 @@ final class PingPongDriver {
                     lines += "send to \(name) msg: \(message)\n".utf8
                 }
                 let outgoing = MessageRequest(to: .everyoneElse, payload: payload)
-                node.sender.send(outgoing) { [logger = node.logger] result in
+                let order = SendOrder(outgoing) { [logger = node.logger] result in
                     guard case .success(let deliveries) = result else { return }
                     for delivery in deliveries where delivery.failure != nil {
                         logger.info(
@@ -79,6 +76,7 @@ final class PingPongDriver {
                         )
                     }
                 }
+                node.sender.send(order)
             // The node has handed the message to the application already.
             case .inbox: break
             }

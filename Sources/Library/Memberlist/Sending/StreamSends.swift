@@ -13,15 +13,18 @@ final class StreamSends {
     static let concurrentStreams = 512
     /// Streams that may be open to one peer at once.
     static let concurrentStreamsPerPeer = 64
-    /// Copies that may wait for a stream; beyond, a whole message is refused.
+    /// Copies that may wait for a stream; beyond, a single message is refused.
     static let waitingLimit = 16_384
     /// Copies that may wait for one peer; beyond, a copy fails.
     static let waitingLimitPerPeer = 2_048
     /// How long a peer may take to read an ordered message, before the next one is sent.
     private static let readingTime: Duration = .seconds(1)
 
+    /// The queue knows the message; the member may get another address meanwhile.
+    private typealias Copy = (queue: BatchQueue, peer: Endpoint)
+
     private unowned let node: LaneLoop
-    private var waiting = DialQueue<MessageCopy>(
+    private var waiting = DialQueue<Copy>(
         limit: concurrentStreams,
         limitPerPeer: concurrentStreamsPerPeer
     )
@@ -38,54 +41,49 @@ final class StreamSends {
     var peers: Int { waiting.peers }
     var openStreams: Int { active.count }
 
-    func isFull(for peer: Endpoint) -> Bool {
-        waiting.count(for: peer) >= Self.waitingLimitPerPeer
+    func hasRoom(for copies: Int) -> Bool {
+        copies == 0 || waiting.count + copies <= Self.waitingLimit
     }
 
-    /// Queues a copy for a stream of its own; `dialWaiting()` follows.
-    func queue(_ copy: MessageCopy) {
-        copy.useStream()
-        // A stream would drop the topic, and the message would reach the wrong application.
-        if copy.message.topic != nil, let member = node.members[copy.recipient.name],
-            LanePool.announcesLanes(member)
-        {
-            return copy.failWithoutLane()
-        }
-        let peer = copy.recipient.endpoint
-        guard !isFull(for: peer) else {
+    func hasRoom(at peer: Endpoint) -> Bool {
+        waiting.count(for: peer) < Self.waitingLimitPerPeer && hasRoom(for: 1)
+    }
+
+    /// Sends the queue's `messageAlone` over a stream of its own, as soon as one may be open.
+    func queue(_ queue: BatchQueue) {
+        let peer: Endpoint = queue.member.endpoint
+        guard hasRoom(at: peer) else {
             node.counters.drop("message-overloaded")
-            copy.update(.failed, .overloaded)
-            return
+            return queue.endAlone(.overloaded)
         }
-        waiting.append(copy, to: peer)
+        waiting.append((queue, peer), to: peer)
+        dialWaiting()
     }
 
     /// Opens streams for the copies that wait, as many as may be open.
-    func dialWaiting() {
+    private func dialWaiting() {
         guard !isDialling else { return }
         isDialling = true
         while let copy = waiting.next() { dial(copy) }
         isDialling = false
     }
 
-    private func dial(_ copy: MessageCopy) {
-        let recipient = copy.recipient
-        guard recipient.status == .queued,
-            let address = node.zones.socketAddress(of: recipient.endpoint)
+    private func dial(_ copy: Copy) {
+        guard let message = copy.queue.messageAlone, let batch = copy.queue.batch,
+            let address = node.zones.socketAddress(of: copy.peer)
         else {
-            waiting.streamEnded(recipient.endpoint)
+            waiting.streamEnded(copy.peer)
             // Changes nothing if the copy failed while it waited.
-            copy.update(.failed, .unusableAddress)
-            return
+            return copy.queue.endAlone(.unusableAddress)
         }
         node.counters[.streamsDialled] += 1
         lastDial += 1
         let number = lastDial
-        let request = copy.message.streamRequest(by: node.framing.streamEncoder)
+        let request = batch.streamRequest(of: message, by: node.framing.streamEncoder)
         var ending = OutboundStream.Ending.taken(afterPeer: !address.isLoopback)
-        if copy.message.isOrdered {
+        if batch.isOrdered {
             ending = .read(
-                within: min(Self.readingTime, (copy.message.deadline - node.loop.now) / 2)
+                within: min(Self.readingTime, (batch.deadline - node.loop.now) / 2)
             )
         }
         do throws(Errno) {
@@ -96,7 +94,7 @@ final class StreamSends {
                 until: ending
             ) { [weak self] in self?.sendEnded(number, copy, request.count, $0) }
             active[number] = stream
-            stream.start(deadline: copy.message.deadline)
+            stream.start(deadline: batch.deadline)
         } catch {
             sendEnded(number, copy, 0, .failure(.dial(error)))
         }
@@ -104,32 +102,32 @@ final class StreamSends {
 
     private func sendEnded(
         _ number: UInt64,
-        _ copy: MessageCopy,
+        _ copy: Copy,
         _ bytes: Int,
         _ result: Result<StreamFrame?, StreamFailure>
     ) {
         active[number] = nil
-        waiting.streamEnded(copy.recipient.endpoint)
+        waiting.streamEnded(copy.peer)
         switch result {
         case .success:
             node.counters[.streamBytesSent] += UInt64(bytes)
             node.counters.messages.add(.sent, .stream, .user)
-            copy.update(.sent)
+            copy.queue.endAlone(nil)
         case .failure(let failure):
             node.counters.drop("message-\(failure.reason)")
-            copy.update(.failed, failure.delivery)
+            copy.queue.endAlone(failure.delivery)
         }
         dialWaiting()
     }
 
     /// Drops the oldest copies for a peer that have failed while they waited.
     func dropFailedCopies(for peer: Endpoint) {
-        waiting.dropFirst(for: peer) { $0.recipient.status != .queued }
+        waiting.dropFirst(for: peer) { $0.queue.messageAlone == nil }
     }
 
-    /// Fails the copies that wait for a stream or are on one, because the node shuts down.
+    /// Ends the streams, whose copies have failed already, because the node shuts down.
     func shutDown() {
-        for copy in waiting.removeAll() { copy.message.abandon() }
+        _ = waiting.removeAll()
         for stream in Array(active.values) { stream.abandon(.stopped) }
     }
 }

@@ -122,12 +122,12 @@ final class LaneLoop: TurnHandler {
     /// Hands messages of a lane to the application; Serf sends none of its own that way.
     func deliver(_ arrivals: LaneArrivals) {
         if subscribers.messages.hasReaders {
-            for arrival in arrivals.messages {
-                counters[.eventsLost] += subscribers.messages.publish(arrivals.message(arrival))
+            for index in arrivals.run.payloads.indices {
+                counters[.eventsLost] += subscribers.messages.publish(arrivals.message(at: index))
             }
         }
         delegate?.receive(together: arrivals)
-        pingPong?.receive(arrivals.messages)
+        if arrivals.run.topic == nil { pingPong?.receive(arrivals.games) }
     }
 
     /// Hands a message of this node, which the delegate has taken, to the subscribers and the game.

@@ -29,14 +29,6 @@ final class TrafficThreads: Sendable {
 
     func remote(of member: String) -> LoopRemote { remotes[index(of: member)] }
 
-    /// The thread that begins a message: that of its first recipient.
-    func remote(of recipients: Recipients?) -> LoopRemote {
-        guard case .named(let names) = recipients, let first = names.first else {
-            return remotes[0]
-        }
-        return remote(of: first)
-    }
-
     /// Posts work that a peer can cause at any rate; returns `false` if too much of it waits.
     func offer(to member: String, _ work: @escaping @Sendable (LaneLoop) -> Void) -> Bool {
         guard backlog.add(1, ordering: .relaxed).newValue <= Self.backlogLimit else {
@@ -65,10 +57,16 @@ final class TrafficThreads: Sendable {
         _ outgoing: MessageRequest,
         completion: @escaping @Sendable (Result<[Delivery], SendError>) -> Void
     ) {
-        let answer = Promise(ifNodeEnds: .failure(.stopped), completion)
-        remote(of: outgoing.recipients).postToLanes {
-            $0.sender.send(outgoing) { answer.fulfil($0) }
+        send(SendOrder(outgoing, completion))
+    }
+
+    /// Has the thread of the first recipient begin the order.
+    func send(_ order: SendOrder) {
+        var index: Int = 0
+        if remotes.count > 1, case .named(let names) = order.batch.runs.first?.recipients {
+            index = names.first.map(self.index) ?? 0
         }
+        remotes[index].post { ($0.resident as? LaneLoop)?.sender.send(order) }
     }
 }
 

@@ -158,16 +158,19 @@ package final class Feed: Sendable {
 
     /// Adds messages that have come over a lane together.
     package func take(_ arrivals: LaneArrivals) {
-        let now = WallClock.microseconds / 1_000
-        func message(_ arrival: LaneArrivals.Message) -> InboxMessage {
-            InboxMessage(arrival, from: arrivals.sender, atUnixMilliseconds: now)
-        }
-        if let inboxStore { return inboxStore.store(arrivals, message) }
-        show(
-            arrivals.messages.map {
-                InboxPage.Entry(sequence: Self.unnumbered, message: message($0))
-            }
+        let origin = InboxMessage.Origin(
+            receivedAtUnixMilliseconds: WallClock.microseconds / 1_000,
+            sender: arrivals.sender,
+            carrier: .lane,
+            topic: arrivals.run.topic
         )
+        let messages: [InboxMessage] = InboxMessage.all(
+            arrivals.run.payloads,
+            decodedAs: arrivals.games,
+            origin,
+            countedBytes: limits.eventPayloadBytes
+        )
+        if let inboxStore { inboxStore.store(messages, of: arrivals) } else { take(messages) }
     }
 
     /// Adds messages that the node has sent to itself; see `NodeDelegate.receive(own:_:)`.

@@ -14,17 +14,6 @@ extension InboxMessage {
             topic: received.topic?.name
         )
     }
-
-    init(_ arrival: LaneArrivals.Message, from sender: String, atUnixMilliseconds now: Int64) {
-        self.init(
-            receivedAtUnixMilliseconds: now,
-            sender: sender,
-            carrier: .lane,
-            payload: arrival.payload,
-            topic: arrival.topic,
-            decodedAs: arrival.pingPong
-        )
-    }
 }
 
 extension MessageCarrier {

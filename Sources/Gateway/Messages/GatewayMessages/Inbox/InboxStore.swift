@@ -152,12 +152,11 @@ package final class InboxStore: Sendable {
     }
 
     /// Stores the messages of a lane; `message` converts each.
-    func store(_ arrivals: LaneArrivals, _ message: (LaneArrivals.Message) -> InboxMessage) {
-        guard let last = arrivals.messages.last else { return }
-        var arrival = Arrival(arrivals.messages.map(message))
-        arrival.acknowledgement = arrivals.acknowledgement(through: last.position)
-        arrival.positions = arrivals.messages.map {
-            StreamPosition($0.position, of: arrivals.sender)
+    func store(_ messages: [InboxMessage], of arrivals: LaneArrivals) {
+        var arrival = Arrival(messages)
+        arrival.acknowledgement = arrivals.acknowledgement(through: arrivals.run.last)
+        arrival.positions = messages.indices.map {
+            StreamPosition(arrivals.run.position(at: $0), of: arrivals.sender)
         }
         if !enqueue(arrival) { state.withLock { $0.lost += UInt64(arrival.messages.count) } }
     }

@@ -7,19 +7,30 @@ import HTTP1
 import HTTPServer
 import JSONText
 import Memberlist
+import Messaging
 import TextForms
 
 /// A request to `POST /send/batch`: a body of `POST /send` in each line, and options for all.
 struct BatchRequest: Sendable {
-    struct Line: Sendable {
-        /// Counts from 1, empty lines included.
-        let number: Int
-        var payload: [UInt8]
+    /// Consecutive lines that differ only in their payloads.
+    struct Run: Sendable {
+        fileprivate(set) var lines: Range<Int>
         let recipients: SendRecipients
         let topic: String?
         let reliable: Bool
         let ttl: Duration?
         let followedChoice: String?
+
+        fileprivate init(of message: borrowing SendRequest, at line: Int) {
+            lines = line..<line + 1
+            (recipients, topic, reliable) = (message.recipients, message.topic, message.reliable)
+            (ttl, followedChoice) = (message.ttl, message.followedChoice)
+        }
+
+        fileprivate func hasOptions(of message: borrowing SendRequest) -> Bool {
+            topic == message.topic && reliable == message.reliable && ttl == message.ttl
+                && followedChoice == message.followedChoice
+        }
     }
 
     /// Members that are compared to find the owners and the nearest members of all lines.
@@ -30,7 +41,11 @@ struct BatchRequest: Sendable {
     let wait: Confirmation?
     let timeout: Duration
     private(set) var durable: Bool
-    private(set) var lines: [Line] = []
+    /// One for each line that is not empty, as are the `numbers`.
+    private(set) var payloads = Payloads()
+    /// They count from 1, empty lines included.
+    private(set) var numbers: [Int] = []
+    private(set) var runs: [Run] = []
 
     init(_ request: Request) throws(Problem) {
         try Self.checkType(of: request)
@@ -41,32 +56,42 @@ struct BatchRequest: Sendable {
         durable = shared.durable
         var isDurabilityKnown = !request.query.all("durable").isEmpty
         var reader = JSONBodyReader(lines: request.body)
+        var message: SendRequest = shared
+        // Whether the last line has set options of its own; the first line is checked as if it had.
+        var hadOptions: Bool = true
         for (number, range) in JSONLines(request.body) {
-            guard lines.count < MessageBatch.copyLimit else { throw .tooManyCopies }
-            if lines.isEmpty {
-                lines.reserveCapacity(min(request.body.count / range.count + 1, Self.reservedLines))
+            guard numbers.count < MessageBatch.copyLimit else { throw .tooManyCopies }
+            if numbers.isEmpty {
+                let lines: Int = min(request.body.count / range.count + 1, Self.reservedLines)
+                payloads.reserve(lines, bytes: request.body.count)
+                numbers.reserveCapacity(lines)
             }
             do throws(Problem) {
-                var message: SendRequest = shared
+                var hasOptions: Bool = false
+                if hadOptions { message = shared }
                 try reader.enterObject(in: range)
-                try message.read(from: &reader)
+                try payloads.append { bytes throws(Problem) in
+                    hasOptions = try message.read(from: &reader, into: &bytes)
+                }
                 if !isDurabilityKnown { (durable, isDurabilityKnown) = (message.durable, true) }
-                try check(message)
-                lines.append(
-                    Line(
-                        number: number,
-                        payload: message.payload,
-                        recipients: message.recipients,
-                        topic: message.topic,
-                        reliable: message.reliable,
-                        ttl: message.ttl,
-                        followedChoice: message.followedChoice
-                    )
-                )
+                try add(message, mayDiffer: hasOptions || hadOptions)
+                hadOptions = hasOptions
             } catch {
                 throw error.inLine(number)
             }
+            numbers.append(number)
         }
+        payloads.shrink()
+    }
+
+    /// - `mayDiffer`: false if the options are those of the last line.
+    private mutating func add(_ message: SendRequest, mayDiffer: Bool) throws(Problem) {
+        if mayDiffer { try check(message) }
+        let (line, last): (Int, Int) = (numbers.count, runs.count - 1)
+        guard last >= 0, runs[last].recipients.isSpelled(like: message.recipients),
+            !mayDiffer || runs[last].hasOptions(of: message)
+        else { return runs.append(Run(of: message, at: line)) }
+        runs[last].lines = runs[last].lines.lowerBound..<line + 1
     }
 
     /// Accepts the types of lines, bytes for generated clients, and what curl sends by itself.
@@ -101,41 +126,51 @@ struct BatchRequest: Sendable {
         }
     }
 
-    /// Returns a message for each line; owners and nearest members are looked up now.
-    func messages(by access: NodeAccess) throws(Problem) -> [BatchMessage] {
-        var messages: [BatchMessage] = []
-        messages.reserveCapacity(lines.count)
+    /// Returns the members of each run; owners and nearest members are looked up now.
+    func recipients(by access: NodeAccess) throws(Problem) -> [Recipients] {
+        var all: [Recipients] = []
+        var comparisons: Int = 0
         var previous: (named: SendRecipients, follows: Bool, members: Recipients)?
-        var comparisons = 0
-        for index in lines.indices {
+        for run in runs {
+            var line: Int = run.lines.lowerBound
             do throws(Problem) {
-                let recipients: SendRecipients = lines[index].recipients
-                let follows: Bool = lines[index].followedChoice != nil
+                let follows: Bool = run.followedChoice != nil
                 let members: Recipients
-                if !recipients.isLookedUp {
-                    members = try recipients.members(by: access)
-                } else if let previous, recipients == previous.named, follows == previous.follows {
+                if !run.recipients.isLookedUp {
+                    members = try run.recipients.members(by: access)
+                } else if let previous, run.recipients == previous.named,
+                    follows == previous.follows
+                {
                     members = previous.members
                 } else {
-                    members = try recipients.members(by: access, following: follows)
-                    previous = (recipients, follows, members)
+                    members = try run.recipients.members(by: access, following: follows)
+                    previous = (run.recipients, follows, members)
                     comparisons += access.node.snapshot.members.count
                     guard comparisons <= Self.comparisonLimit else { throw .tooManyLookups }
                 }
-                if wait == .delivered, !durable {
-                    try members.requireConfirmation(ofBytes: lines[index].payload.count, by: access)
-                }
-                messages.append(
-                    BatchMessage(lines[index].payload, to: members, reliable: lines[index].reliable)
-                )
-                if let topic = lines[index].topic {
-                    messages[index].topic = MessageTopic(checked: topic)
+                all.append(members)
+                guard wait == .delivered, !durable, payloads.bytes.count > LaneLimits.messageBytes
+                else { continue }
+                for index in run.lines {
+                    line = index
+                    try members.requireConfirmation(
+                        ofBytes: payloads.range(at: index).count,
+                        by: access
+                    )
                 }
             } catch {
-                throw error.inLine(lines[index].number)
+                throw error.inLine(numbers[line])
             }
         }
-        return messages
+        return all
+    }
+
+    /// The order for the node.
+    func batch(by access: NodeAccess) throws(Problem) -> MessageBatch {
+        let all = zip(runs, try recipients(by: access)).map { run, members in
+            (MessageBatch.Run(run.lines, topic: run.topic, isReliable: run.reliable), members)
+        }
+        return MessageBatch(payloads, in: all, confirm: wait ?? .sent, timeout: timeout)
     }
 }
 

@@ -40,11 +40,7 @@ package struct BatchRoute: Sendable {
         let time = batch.timeout + Deadline.nodeTimeout
         return try keys.once(request, within: time) { () throws(Problem) in
             let claim = RequestClaim()
-            var outgoing = MessageBatch(
-                messages: try batch.messages(by: access),
-                confirm: batch.wait ?? .sent,
-                timeout: batch.timeout
-            )
+            var outgoing = try batch.batch(by: access)
             outgoing.claim = claim
             let deadline = Deadline(time) { Problem.late(claim).response }
             return .task(deadline) { [outgoing] () async throws(Problem) in
@@ -59,19 +55,19 @@ package struct BatchRoute: Sendable {
     ) throws(Problem) -> Response {
         switch result {
         case .failure(.invalidMessage(let index, let error)):
-            throw access.roster.problem(of: error).inLine(batch.lines[index].number)
+            throw access.roster.problem(of: error).inLine(batch.numbers[index])
         case .failure(.tooManyCopies): throw .tooManyCopies
         case .failure(.overloaded): throw .overloaded
         case .failure(.stopped), .failure(.cancelled): throw .nodeStopped
         case .success(let result):
-            var body = BatchResultBody(messages: batch.lines.count)
+            var body = BatchResultBody(messages: batch.numbers.count)
             body.sent = result.sent
             body.delivered = result.delivered
             body.failed = result.failed
             body.pending = result.pending
             body.name(detours: result.detours)
             body.results = result.incomplete.map {
-                SentCopy.direct($0.delivery).body.inLine(batch.lines[$0.index].number)
+                SentCopy.direct($0.delivery).body.inLine(batch.numbers[$0.index])
             }
             guard result.failed > 0, result.sent + result.pending == 0 else {
                 return body.response

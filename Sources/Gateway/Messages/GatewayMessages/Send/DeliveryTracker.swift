@@ -163,6 +163,7 @@ enum MessageID {
         // 128 bits in 26 digits of five; the first digit holds only the top three.
         var rest = UInt128(unixMilliseconds & 0xFFFF_FFFF_FFFF) << 80 | UInt128(high) << 64
         rest |= UInt128(low)
+        let alphabet: [UInt8] = alphabet
         return String(unsafeUninitializedCapacity: 26) { digits in
             for place in (0..<26).reversed() {
                 digits[place] = alphabet[Int(truncatingIfNeeded: rest & 31)]

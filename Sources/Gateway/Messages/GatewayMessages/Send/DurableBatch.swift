@@ -7,6 +7,7 @@ import GatewayRequests
 import HTTPServer
 import Journal
 import Memberlist
+import Messaging
 import Reactor
 
 /// A request to `POST /send/batch` with `durable`: what the outbox stores, and the response.
@@ -30,26 +31,31 @@ struct DurableBatch: Sendable {
         var others: [String]? = nil
         var named: Set<String> = []
         var copies = 0
-        posts.reserveCapacity(request.lines.count)
-        for (line, message) in zip(request.lines, try request.messages(by: access)) {
-            guard line.payload.count <= OutboxBatch.payloadLimit else {
-                throw .payloadTooLarge(limit: OutboxBatch.payloadLimit).inLine(line.number)
-            }
-            let isForAll = message.recipients == .everyoneElse
-            let names = (isForAll ? others : nil) ?? message.recipients.durableNames(in: snapshot)
+        posts.reserveCapacity(request.numbers.count)
+        for (run, recipients) in zip(request.runs, try request.recipients(by: access)) {
+            let isForAll = recipients == .everyoneElse
+            let names = (isForAll ? others : nil) ?? recipients.durableNames(in: snapshot)
             if isForAll { others = names } else { named.formUnion(names) }
-            copies += names.count
-            guard copies <= MessageBatch.copyLimit else { throw .tooManyCopies }
-            posts.append(
-                OutboxPost(
-                    line.payload,
-                    topic: line.topic,
-                    to: names,
-                    as: MessageID.ofLine(line.number, inBatch: id),
-                    ttl: line.ttl ?? Outbox.lifetime,
-                    following: line.followedChoice
+            for line in run.lines {
+                let (payload, number): ([UInt8], Int) = (
+                    request.payloads[line], request.numbers[line]
                 )
-            )
+                guard payload.count <= OutboxBatch.payloadLimit else {
+                    throw .payloadTooLarge(limit: OutboxBatch.payloadLimit).inLine(number)
+                }
+                copies += names.count
+                guard copies <= MessageBatch.copyLimit else { throw .tooManyCopies }
+                posts.append(
+                    OutboxPost(
+                        payload,
+                        topic: run.topic,
+                        to: names,
+                        as: MessageID.ofLine(number, inBatch: id),
+                        ttl: run.ttl ?? Outbox.lifetime,
+                        following: run.followedChoice
+                    )
+                )
+            }
         }
         unnamed = Set(others ?? []).subtracting(named)
     }
@@ -65,7 +71,7 @@ struct DurableBatch: Sendable {
         outgoing.isFollowed = request.wait != nil
         if let unknown = try await outbox.unknownMembers(among: outgoing.recipients) {
             let first = posts.firstIndex { $0.recipients.contains(unknown[0]) } ?? 0
-            throw roster.problem(withUnknown: unknown).inLine(request.lines[first].number)
+            throw roster.problem(withUnknown: unknown).inLine(request.numbers[first])
         }
         let stored = try await outbox.post(outgoing)
         guard outgoing.isFollowed,
@@ -86,7 +92,7 @@ struct DurableBatch: Sendable {
         var position = 0
         let relays: [String: String] = routes.relays
         var detours: [String: String] = [:]
-        for (line, post) in zip(request.lines, posts) {
+        for (number, post) in zip(request.numbers, posts) {
             for name in post.recipients {
                 let status = status(position, name)
                 position += 1
@@ -104,7 +110,7 @@ struct DurableBatch: Sendable {
                         bytes: post.payload.count,
                         milliseconds: milliseconds
                     )
-                    body.results.append(copy.body(in: outbox).inLine(line.number))
+                    body.results.append(copy.body(in: outbox).inLine(number))
                 }
             }
         }

@@ -61,13 +61,21 @@ struct SendRequest {
 
     init(json body: [UInt8]) throws(Problem) {
         var reader = try JSONBodyReader(body)
-        try read(from: &reader)
+        var bytes: [UInt8] = []
+        try read(from: &reader, into: &bytes)
+        payload = bytes
     }
 
-    /// Reads the members of a JSON body; options that it leaves out stay as they are.
-    mutating func read(from reader: inout JSONBodyReader) throws(Problem) {
+    /// Reads the members of a JSON body, and appends its payload to `bytes`.
+    ///
+    /// Options that the body leaves out stay as they are; returns whether it has had one.
+    @discardableResult
+    mutating func read(from reader: inout JSONBodyReader, into bytes: inout [UInt8]) throws(Problem)
+        -> Bool
+    {
+        let start: Int = bytes.count
         var fields = PayloadFields()
-        var isAddressed = false
+        var (isAddressed, hasOptions): (Bool, Bool) = (false, false)
         var chosen: SendRecipients?
         while let field = try reader.nextField() {
             if case "to" = field {
@@ -75,15 +83,19 @@ struct SendRequest {
                 isAddressed = true
                 continue
             }
-            if try fields.read(field, from: &reader) { continue }
+            if try fields.read(field, from: &reader, into: &bytes) { continue }
+            hasOptions = true
             try readMember(reader.name(of: field), from: &reader, chosen: &chosen)
         }
         if case .chosen(let choice) = chosen {
             guard !isAddressed else { throw Self.isAddressedTwice(choice) }
             recipients = .chosen(choice)
+        } else if !isAddressed {
+            recipients = .members(.everyoneElse)
         }
-        payload = try fields.payload
-        try check()
+        try fields.complete(&bytes, of: reader)
+        try check(isEmpty: bytes.count == start)
+        return hasOptions
     }
 
     /// Reads an option, or a member that adds to the choice of recipients; refuses any other.
@@ -120,7 +132,7 @@ struct SendRequest {
         }
         recipients = try Self.recipients(query)
         try readOptions(in: query)
-        try check()
+        try check(isEmpty: payload.isEmpty)
     }
 
     private mutating func readOptions(in query: Query) throws(Problem) {
@@ -174,9 +186,10 @@ struct SendRequest {
         case "reliable": reliable = try bool()
         case "timeout": timeout = try Duration.timeout(try text())
         case "wait":
-            wait = Confirmation(rawValue: try text())
-            guard wait != nil else {
-                throw .invalidRequest(field: "wait", reason: "wait must be sent or delivered.")
+            switch try text() {
+            case "sent": wait = .sent
+            case "delivered": wait = .delivered
+            default: throw .invalidRequest(field: "wait", reason: "wait must be sent or delivered.")
             }
         case "durable": durable = try bool()
         case "follow": follows = try bool()
@@ -196,7 +209,7 @@ struct SendRequest {
     }
 
     /// Refuses options that contradict each other, and an empty payload that peers would drop.
-    private func check() throws(Problem) {
+    private func check(isEmpty: Bool) throws(Problem) {
         if durable, !reliable {
             throw .invalidRequest(
                 field: "durable",
@@ -224,7 +237,7 @@ struct SendRequest {
                     + "reliable: false."
             )
         }
-        guard !payload.isEmpty || !reliable else {
+        guard !isEmpty || !reliable else {
             throw .invalidRequest(
                 field: nil,
                 reason: "The message is empty, and members ignore an empty message in a stream; to "
@@ -280,8 +293,16 @@ enum SendRecipients: Equatable {
     case members(Recipients)
     /// The members that the choice has when the message is sent.
     ///
-    /// Indirect, because a choice would make each line of a batch more than twice as large.
+    /// Indirect, because a choice would make each copy of a request twice as large.
     indirect case chosen(MemberChoice)
+
+    /// Compares the names of members by their bytes.
+    func isSpelled(like other: SendRecipients) -> Bool {
+        guard case .members(let ours) = self, case .members(let theirs) = other else {
+            return self == other
+        }
+        return ours.isSpelled(like: theirs)
+    }
 
     /// Looks up the chosen members.
     func members(by access: NodeAccess, following: Bool = false) throws(Problem) -> Recipients {
@@ -315,6 +336,7 @@ extension Recipients {
 extension JSONBodyReader {
     /// Reads a name, a non-empty array of names, or a `MemberChoice`.
     mutating func recipients(_ field: String) throws(Problem) -> SendRecipients {
+        if let known = knownNames() { return .members(.named(known)) }
         guard try enterInnerObject() else { return .members(.named(try names(field))) }
         var choice: MemberChoice?
         while let name = try nextInnerName() {

@@ -13,7 +13,7 @@ import Reactor
 
 /// `POST /send` sends a message to one, several or all other members; `GET /send/{id}` reports what
 /// became of it.
-package struct SendRoute: Sendable {
+package final class SendRoute: Sendable {
     let access: NodeAccess
     let receipts: DeliveryTracker
     let keys: Idempotency
@@ -60,43 +60,51 @@ package struct SendRoute: Sendable {
         if message.durable { return try store(message, outgoing, request) }
         try access.requireMembership()
         // A client that says how far the message is followed also gets the receipts.
-        let publishesReceipts = message.wait != nil
-        let time = outgoing.timeout + Deadline.nodeTimeout
-        return try keys.once(request, within: time) {
-            let claim = RequestClaim()
-            return .callback(Deadline(time) { Problem.late(claim).response }) { responder in
-                carryOut(outgoing, claim, publishesReceipts: publishesReceipts, responder)
-            }
-        }
+        let posting = Posting(outgoing, publishesReceipts: message.wait != nil, by: self)
+        return try keys.once(request, within: posting.time) { posting.handling }
+    }
+}
+
+/// One message of `POST /send` that is not durable, until its copies have their last status.
+///
+/// Closures that keep only this object need no memory of their own.
+private final class Posting: Sendable {
+    private let id: String = MessageID.now()
+    private let claim = RequestClaim()
+    private let outgoing: MessageRequest
+    private let publishesReceipts: Bool
+    private let route: SendRoute
+
+    init(_ outgoing: consuming MessageRequest, publishesReceipts: Bool, by route: SendRoute) {
+        (self.outgoing, self.publishesReceipts, self.route) = (outgoing, publishesReceipts, route)
     }
 
-    private func carryOut(
-        _ outgoing: MessageRequest,
-        _ claim: RequestClaim,
-        publishesReceipts: Bool,
-        _ responder: Responder
-    ) {
-        let id = MessageID.now()
-        var outgoing = outgoing
+    var time: Duration { outgoing.timeout + Deadline.nodeTimeout }
+
+    var handling: Handling {
+        .callback(Deadline(time) { [claim] in Problem.late(claim).response }) { self.begin($0) }
+    }
+
+    private func begin(_ responder: Responder) {
+        var outgoing: MessageRequest = outgoing
         outgoing.claim = claim
-        outgoing.progress = { [receipts] index, delivery in
-            receipts.update(id, index, .direct(delivery))
-        }
-        let confirm = outgoing.confirm
-        access.node.send(outgoing) { [receipts, roster = access.roster] result in
-            switch result {
-            case .failure(let error):
-                responder.complete { roster.problem(of: error).response }
-            case .success(let deliveries):
-                let message = SentMessage(
-                    id: id,
-                    confirm: confirm,
-                    publishesReceipts: publishesReceipts,
-                    copies: deliveries.map { .direct($0) }
-                )
-                receipts.add(message)
-                responder.complete { message.answer() }
-            }
+        outgoing.progress = { self.route.receipts.update(self.id, $0, .direct($1)) }
+        route.access.node.send(outgoing) { self.end(with: $0, responder) }
+    }
+
+    private func end(with result: Result<[Delivery], SendError>, _ responder: Responder) {
+        switch result {
+        case .failure(let error):
+            responder.complete { self.route.access.roster.problem(of: error).response }
+        case .success(let deliveries):
+            let message = SentMessage(
+                id: id,
+                confirm: outgoing.confirm,
+                publishesReceipts: publishesReceipts,
+                copies: deliveries.map { .direct($0) }
+            )
+            route.receipts.add(message)
+            responder.complete { message.answer() }
         }
     }
 }
@@ -133,9 +141,9 @@ package struct BroadcastRoute: Sendable {
         try request.query.allow()
         guard try BodyType(request) == .json else { return request.body }
         var reader = try JSONBodyReader(request.body)
-        var fields = PayloadFields()
+        var (fields, payload): (PayloadFields, [UInt8]) = (PayloadFields(), [])
         while let field = try reader.nextField() {
-            guard try fields.read(field, from: &reader) else {
+            guard try fields.read(field, from: &reader, into: &payload) else {
                 throw .unknownField(
                     reader.name(of: field),
                     known: PayloadFields.names,
@@ -143,7 +151,8 @@ package struct BroadcastRoute: Sendable {
                 )
             }
         }
-        return try fields.payload
+        try fields.complete(&payload, of: reader)
+        return payload
     }
 
     private static func response(
@@ -195,7 +204,7 @@ extension SendRoute {
         )
         let unnamed = outgoing.recipients == .everyoneElse ? Set(recipients) : []
         return try keys.onceInJournal(request, within: .journal(after: timeout)) {
-            key async throws(Problem) in
+            [self] key async throws(Problem) in
             if let unknown = try await outbox.unknownMembers(among: recipients) {
                 throw access.roster.problem(withUnknown: unknown)
             }

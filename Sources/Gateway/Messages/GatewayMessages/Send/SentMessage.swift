@@ -24,44 +24,45 @@ struct SentMessage: Equatable, Sendable {
     var age: Double { (MonotonicClock.now - postedAt) / .milliseconds(1) }
 
     /// The estimated size in memory.
-    var size: Int {
-        copies.reduce(256) {
-            $0 + 160 + $1.recipient.utf8.count + ($1.failure?.sentence.utf8.count ?? 0)
-        }
-    }
-
-    /// The number of copies that have not come as far as they are followed.
-    var pending: Int {
-        copies.count { !$0.status.satisfies(confirm, isConfirmable: $0.isConfirmable == true) }
-    }
+    var size: Int { copies.reduce(256) { $0 + $1.size } }
 
     /// The response to `POST /send`: 202 while a copy is pending, 502 when all have failed.
     ///
     /// `outbox` says why durable copies wait.
     func answer(_ outbox: Outbox? = nil) -> Response {
-        guard copies.isEmpty || count(.failed) < copies.count else {
+        let body: SendResultBody = body(outbox)
+        guard copies.isEmpty || body.failed < copies.count else {
             return Problem.deliveryFailed(id: id, copies: copies).response
         }
-        return response(pending == 0 ? .ok : .accepted, outbox)
+        return Response(body.pending == 0 ? .ok : .accepted, json: body, capacity: capacity)
     }
 
     /// The response to `GET /send/{id}`.
-    func report(_ outbox: Outbox?) -> Response { response(.ok, outbox) }
+    func report(_ outbox: Outbox?) -> Response { Response(json: body(outbox), capacity: capacity) }
 
-    private func response(_ status: HTTPStatus, _ outbox: Outbox?) -> Response {
-        let delivered = count(.delivered)
-        let body = SendResultBody(
+    private var capacity: Int { 96 + 112 * copies.count }
+
+    private func body(_ outbox: Outbox?) -> SendResultBody {
+        var (sent, delivered, failed, pending): (Int, Int, Int, Int) = (0, 0, 0, 0)
+        let results: [RecipientResultBody] = copies.map { copy in
+            let (status, body): (DeliveryStatus, RecipientResultBody) = (
+                copy.status, copy.body(in: outbox)
+            )
+            if status == .sent || status == .delivered { sent += 1 }
+            if status == .delivered { delivered += 1 }
+            if status == .failed { failed += 1 }
+            if !status.satisfies(confirm, isConfirmable: body.confirmable == true) { pending += 1 }
+            return body
+        }
+        return SendResultBody(
             id: id,
-            sent: count(.sent) + delivered,
+            sent: sent,
             delivered: delivered,
-            failed: count(.failed),
+            failed: failed,
             pending: pending,
-            results: copies.map { $0.body(in: outbox) }
+            results: results
         )
-        return Response(status, json: body, capacity: 64 + 112 * copies.count)
     }
-
-    private func count(_ status: DeliveryStatus) -> Int { copies.count { $0.status == status } }
 }
 
 /// One recipient's copy of a sent message, as the node or the journal has last reported it.
@@ -99,6 +100,9 @@ enum SentCopy: Equatable, Sendable {
         }
     }
 
+    /// The estimated size in memory, with the sentence of a failure.
+    var size: Int { 160 + recipient.utf8.count + (failure?.sentence.utf8.count ?? 0) }
+
     /// Whether the recipient confirms messages; `nil` while the copy has not left the outbox.
     var isConfirmable: Bool? {
         if case .direct(let delivery) = self {
@@ -122,7 +126,8 @@ enum SentCopy: Equatable, Sendable {
     ///
     /// A reader who takes the copy for lost sends it again, so the sentence says if that is unsafe.
     var failure: (code: String, sentence: String)? {
-        cause.map { ($0.code, $0.sentence + (hasNotArrived ? "" : "; it may have arrived")) }
+        guard status == .failed else { return nil }
+        return cause.map { ($0.code, $0.sentence + (hasNotArrived ? "" : "; it may have arrived")) }
     }
 
     private var cause: (code: String, sentence: String)? {

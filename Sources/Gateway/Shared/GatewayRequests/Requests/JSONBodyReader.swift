@@ -92,6 +92,16 @@ package struct JSONBodyReader {
         return try take { reader throws(JSONError) in try reader.utf8() }
     }
 
+    /// Reads a string that stays in the reader, until the next object is entered.
+    mutating func checkedString(_ field: String) throws(Problem) -> JSONString {
+        try expect(.string, field, "a string")
+        return try take { reader throws(JSONError) in try reader.checkedString() }
+    }
+
+    func lend(_ string: JSONString, to body: (borrowing Span<UInt8>) -> Void) {
+        reader.lend(string, to: body)
+    }
+
     package mutating func bool(_ field: String) throws(Problem) -> Bool {
         try expect(.bool, field, "true or false")
         return try take { reader throws(JSONError) in try reader.bool() }
@@ -137,11 +147,16 @@ package struct JSONBodyReader {
         try take { reader throws(JSONError) in try reader.nextKey() }
     }
 
-    /// Reads the name of a recipient, or a non-empty array of names.
-    package mutating func names(_ field: String) throws(Problem) -> [String] {
+    /// Reads recipients that an earlier line has spelt alike; otherwise reads nothing.
+    package mutating func knownNames() -> [String]? {
         for index in lists.indices where reader.skip(ifSpeltLike: lists[index].spelling) {
             return lists[index].names
         }
+        return nil
+    }
+
+    /// Reads the name of a recipient, or a non-empty array of names.
+    package mutating func names(_ field: String) throws(Problem) -> [String] {
         let start: Int = reader.offset
         let names: [String] = try strings(
             field,
@@ -191,6 +206,10 @@ package struct JSONBodyReader {
     /// Reads a value of any kind and removes its white space.
     package mutating func compactValue() throws(Problem) -> [UInt8] {
         try take { reader throws(JSONError) in try reader.compactValue() }
+    }
+
+    mutating func appendCompactValue(to output: inout [UInt8]) throws(Problem) {
+        try take { reader throws(JSONError) in try reader.appendCompactValue(to: &output) }
     }
 
     private mutating func name(

@@ -23,7 +23,9 @@ package enum BodyType: Equatable {
     package init(_ request: Request, accepted: [String] = Self.names) throws(Problem) {
         try request.requireNoCoding()
         // The usual spelling needs no parsing.
-        guard let field = request.fields["Content-Type"], field != "application/json" else {
+        guard !request.head.fields.has(.contentType, "application/json"),
+            let field = request.head.fields[.contentType]
+        else {
             self = .json
             return
         }
@@ -43,7 +45,7 @@ package enum BodyType: Equatable {
 extension Request {
     /// Refuses a body that is compressed.
     package func requireNoCoding() throws(Problem) {
-        if let coding = fields["Content-Encoding"], coding.lowercased() != "identity" {
+        if let coding = head.fields[.contentEncoding], coding.lowercased() != "identity" {
             throw .unsupportedContentCoding(coding)
         }
     }

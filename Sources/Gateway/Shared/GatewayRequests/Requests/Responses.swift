@@ -22,7 +22,7 @@ extension Response {
     package init(_ status: HTTPStatus = .ok, json body: some APIBody, capacity: Int = 256) {
         var json = JSONWriter(capacity: capacity)
         body.write(to: &json)
-        self.init(status, json: json)
+        self.init(status, json: consume json)
     }
 }
 
