@@ -3,227 +3,159 @@
 /// Decompresses LZW (protocol §5.4).
 ///
 /// The string of a code always occurs in the output already: it is the string of an earlier code
-/// and one more byte. The table therefore holds ranges of the output instead of strings.
-struct LZWDecoder {
-    /// The range of a string in the output.
-    private struct Stretch {
-        var start: Int
-        var count: Int
-    }
-
-    private var output: [UInt8] = []
-    private let limit: Int
-
-    /// The strings of the codes from 258 on.
-    private var entries: [Stretch] = []
-    private var lastCode = LZWCode.end
-    private var width = LZWCode.leastWidth
-    /// The string of the last code; `nil` after a clear code, and while the table is full.
-    private var previous: Stretch?
+/// and one more byte. The table therefore holds only where each string begins in the output.
+enum LZWDecoder {
+    /// The codes after a clear code that fill the table.
+    private static let tableLimit = Int(LZWCode.last - LZWCode.firstFree) + 2
+    /// Room for the output, in multiples of the input; also the step by which it grows.
+    private static let growth: Int = 4
 
     /// Returns the decompressed bytes; throws if there are more than `limit`.
     static func decode(_ input: [UInt8], limit: Int) throws(DecompressionError) -> [UInt8] {
-        var decoder = LZWDecoder(limit: limit)
-        try decoder.decode(input)
-        return decoder.output
+        var starts = [Int](repeating: 0, count: min(input.count, tableLimit))
+        var room: Int = input.count
+        // Beginning anew is rare, and cheaper than to let each byte ask for room.
+        repeat {
+            room = min(room * growth, limit)
+            var output = [UInt8](repeating: 0, count: max(room, 0))
+            var bytes: MutableSpan<UInt8> = output.mutableSpan
+            var table: MutableSpan<Int> = starts.mutableSpan
+            if let count = try decode(input.span, to: &bytes, starts: &table) {
+                output.removeLast(output.count - count)
+                return output
+            }
+        } while room < limit
+        throw .tooLarge(limit: limit)
     }
 
-    private init(limit: Int) {
-        self.limit = limit
-    }
-
-    private mutating func decode(_ input: [UInt8]) throws(DecompressionError) {
-        output.reserveCapacity(min(2 * input.count, limit))
-        var bits: UInt32 = 0
-        var count: UInt32 = 0
-        var index = 0
+    /// Returns the number of bytes; `nil` if they do not fit.
+    private static func decode(
+        _ input: Span<UInt8>,
+        to output: inout MutableSpan<UInt8>,
+        starts: inout MutableSpan<Int>
+    ) throws(DecompressionError) -> Int? {
+        var (read, written): (Int, Int) = (0, 0)
+        var (bits, bitCount, width): (UInt32, UInt32, UInt32) = (0, 0, LZWCode.leastWidth)
+        /// Codes since the last clear code, up to `tableLimit`.
+        var codes: Int = 0
         while true {
-            while count < width {
-                guard index < input.count else { throw .endCodeMissing }
-                bits |= UInt32(input[index]) << count
-                count += 8
-                index += 1
+            while bitCount < width {
+                guard read < input.count else { throw .endCodeMissing }
+                bits |= UInt32(input[read]) &<< bitCount
+                (bitCount, read) = (bitCount &+ 8, read &+ 1)
             }
-            let code = bits & ((1 << width) - 1)
-            bits >>= width
-            count -= width
-            switch code {
-            case LZWCode.clear: reset()
-            case LZWCode.end: return
-            default: try decode(code)
+            let code: UInt32 = bits & (1 &<< width &- 1)
+            (bits, bitCount) = (bits &>> width, bitCount &- width)
+            if code == LZWCode.end { return written }
+            if code == LZWCode.clear {
+                (codes, width) = (0, LZWCode.leastWidth)
+                continue
             }
-        }
-    }
-
-    private mutating func reset() {
-        entries.removeAll(keepingCapacity: true)
-        lastCode = LZWCode.end
-        width = LZWCode.leastWidth
-        previous = nil
-    }
-
-    private mutating func decode(_ code: UInt32) throws(DecompressionError) {
-        let start = output.count
-        try append(code)
-        if let previous { entries.append(extended(previous)) }
-        previous = Stretch(start: start, count: output.count - start)
-        advance()
-    }
-
-    private mutating func append(_ code: UInt32) throws(DecompressionError) {
-        guard code >= LZWCode.clear else {
-            guard output.count < limit else { throw .tooLarge(limit: limit) }
-            return output.append(UInt8(truncatingIfNeeded: code))
-        }
-        let index = Int(code - LZWCode.firstFree)
-        if index < entries.count {
-            try copy(entries[index])
-        } else if index == entries.count, let previous {
-            // The code that is about to be defined: the previous string and its own first byte. The
-            // copy itself appends that byte to the previous string in the output.
-            try copy(extended(previous))
-        } else {
-            throw .unknownCode(UInt16(truncatingIfNeeded: code))
-        }
-    }
-
-    /// The string with the next byte of the output.
-    private func extended(_ string: Stretch) -> Stretch {
-        Stretch(start: string.start, count: string.count + 1)
-    }
-
-    private mutating func copy(_ string: Stretch) throws(DecompressionError) {
-        guard string.count <= limit - output.count else { throw .tooLarge(limit: limit) }
-        var index = string.start
-        let end = string.start + string.count
-        while index < end {
-            output.append(output[index])
-            index += 1
-        }
-    }
-
-    private mutating func advance() {
-        lastCode += 1
-        guard lastCode == 1 << width else { return }
-        if width < LZWCode.greatestWidth {
-            width += 1
-        } else {
-            lastCode = LZWCode.last
-            previous = nil
+            let defined: Int = codes
+            if codes < tableLimit {
+                starts[codes] = written
+                codes &+= 1
+                let isWidthFull: Bool = Int(LZWCode.end) &+ codes == 1 &<< width
+                if isWidthFull, width < LZWCode.greatestWidth { width &+= 1 }
+            }
+            if code < LZWCode.clear {
+                guard written < output.count else { return nil }
+                output[written] = UInt8(truncatingIfNeeded: code)
+                written &+= 1
+                continue
+            }
+            let entry = Int(code &- LZWCode.firstFree)
+            guard entry < defined else { throw .unknownCode(UInt16(truncatingIfNeeded: code)) }
+            // The newest string ends with its own first byte, which this copy itself writes.
+            for source in starts[entry]..<starts[entry &+ 1] &+ 1 {
+                guard written < output.count else { return nil }
+                output[written] = output[source]
+                written &+= 1
+            }
         }
     }
 }
 
 /// Compresses with LZW: 8-bit literals, and codes of 9 to 12 bits, least significant bit first
 /// (protocol §5.4).
-struct LZWEncoder {
-    private var output: [UInt8] = []
-    private var pendingBits: UInt32 = 0
-    private var pendingCount: UInt32 = 0
-
-    private var table: LZWTable
-    /// The last code that was assigned.
-    private var lastCode = LZWCode.end
-    private var width: UInt32 = LZWCode.leastWidth
-
+enum LZWEncoder {
     static func encode(_ input: [UInt8]) -> [UInt8] {
-        var encoder = LZWEncoder(inputCount: input.count)
-        input.withUnsafeBufferPointer { encoder.encode($0) }
-        return encoder.output
+        // A byte takes at most 12 bits, and a clear code follows thousands of them.
+        var output = [UInt8](repeating: 0, count: input.count / 2 * 3 + input.count / 1_024 + 16)
+        // The pairs of this input fill the table at most by half.
+        let pairs: Int = min(max(input.count, 32), Int(LZWCode.last - LZWCode.firstFree))
+        let bits: Int = Int.bitWidth - (2 * pairs - 1).leadingZeroBitCount
+        var entries = [UInt32](repeating: 0, count: 1 << bits)
+        var bytes: MutableSpan<UInt8> = output.mutableSpan
+        var table: MutableSpan<UInt32> = entries.mutableSpan
+        let count: Int = encode(input.span, to: &bytes, table: &table)
+        output.removeLast(output.count - count)
+        return output
     }
 
-    private init(inputCount: Int) {
-        table = LZWTable(inputCount: inputCount)
-        output.reserveCapacity(inputCount / 2 + 16)
-    }
-
-    private mutating func encode(_ input: UnsafeBufferPointer<UInt8>) {
-        emit(LZWCode.clear)
-        if let first = input.first {
-            var code = UInt32(first)
-            var index = 1
-            while index < input.count {
-                code = extend(code, by: input[index])
-                index += 1
+    /// Returns the number of bytes.
+    ///
+    /// `table` is a hash table with open addressing. An entry has a code and a byte in its upper 20
+    /// bits, and the code of that pair in the lower 12; 0 is free, because no pair has code 0.
+    private static func encode(
+        _ input: Span<UInt8>,
+        to output: inout MutableSpan<UInt8>,
+        table: inout MutableSpan<UInt32>
+    ) -> Int {
+        let shift: Int = 32 - table.count.trailingZeroBitCount
+        var writer = CodeWriter()
+        writer.write(LZWCode.clear, to: &output)
+        if !input.isEmpty {
+            var match = UInt32(input[0])
+            for index in 1..<input.count {
+                let pair: UInt32 = match &<< 8 | UInt32(input[index])
+                var slot = Int((pair &* 0x9E37_79B1) &>> shift)
+                while table[slot] != 0, table[slot] &>> 12 != pair {
+                    slot = (slot &+ 1) & (table.count &- 1)
+                }
+                if table[slot] != 0 {
+                    match = table[slot] & 0xFFF
+                    continue
+                }
+                if let code = writer.writeMatch(match, to: &output) {
+                    table[slot] = pair &<< 12 | code
+                } else {
+                    table.update(repeating: 0)
+                }
+                match = pair & 0xFF
             }
-            emit(code)
-            _ = advance()
+            _ = writer.writeMatch(match, to: &output)
         }
-        emit(LZWCode.end)
-        if pendingCount > 0 { output.append(UInt8(truncatingIfNeeded: pendingBits)) }
-    }
-
-    /// Returns the code for the match and this byte; if there is none, writes the match and returns
-    /// the code of the byte.
-    private mutating func extend(_ code: UInt32, by byte: UInt8) -> UInt32 {
-        let pair = code << 8 | UInt32(byte)
-        let slot = table.slot(of: pair)
-        if let longer = table.code(at: slot) { return longer }
-        emit(code)
-        if advance() { table.record(lastCode, for: pair, at: slot) }
-        return UInt32(byte)
-    }
-
-    /// Assigns the next code; `false`: the table was full and has been cleared.
-    private mutating func advance() -> Bool {
-        lastCode += 1
-        if lastCode == 1 << width { width += 1 }
-        guard lastCode == LZWCode.last else { return true }
-        emit(LZWCode.clear)
-        table.clear()
-        lastCode = LZWCode.end
-        width = LZWCode.leastWidth
-        return false
-    }
-
-    private mutating func emit(_ code: UInt32) {
-        pendingBits |= code << pendingCount
-        pendingCount += width
-        while pendingCount >= 8 {
-            output.append(UInt8(truncatingIfNeeded: pendingBits))
-            pendingBits >>= 8
-            pendingCount -= 8
-        }
+        writer.write(LZWCode.end, to: &output)
+        return (writer.bitCount + 7) / 8
     }
 }
 
-/// Finds the code for a known string and one more byte; a hash table with open addressing.
-struct LZWTable {
-    /// A pair in the upper 20 bits, its code in the lower 12; 0 is free, because no pair has code
-    /// 0.
-    private var entries: [UInt32]
-    private let shift: UInt32
-    private let mask: Int
+/// Packs codes into bytes that are zero, and assigns the next code.
+private struct CodeWriter {
+    private(set) var bitCount: Int = 0
+    private var lastCode: UInt32 = LZWCode.end
+    private var width: UInt32 = LZWCode.leastWidth
 
-    /// A table that the pairs of an input of this length fill at most by half.
-    init(inputCount: Int) {
-        let pairs = min(inputCount, Int(LZWCode.last - LZWCode.firstFree))
-        var bits: UInt32 = 6
-        while 1 << bits < 2 * pairs { bits += 1 }
-        entries = [UInt32](repeating: 0, count: 1 << Int(bits))
-        shift = 32 - bits
-        mask = (1 << Int(bits)) - 1
+    @inline(__always)
+    mutating func write(_ code: UInt32, to output: inout MutableSpan<UInt8>) {
+        let (index, bits): (Int, UInt32) = (bitCount &>> 3, code &<< (bitCount & 7))
+        output[index &+ 2] = UInt8(truncatingIfNeeded: bits &>> 16)
+        output[index &+ 1] = UInt8(truncatingIfNeeded: bits &>> 8)
+        output[index] |= UInt8(truncatingIfNeeded: bits)
+        bitCount &+= Int(width)
     }
 
-    /// The slot that holds the pair, or the free slot for it.
-    func slot(of pair: UInt32) -> Int {
-        var slot = Int((pair &* 0x9E37_79B1) >> shift)
-        while entries[slot] != 0, entries[slot] >> 12 != pair { slot = (slot + 1) & mask }
-        return slot
-    }
-
-    /// The code in a slot; `nil` if the slot is free.
-    func code(at slot: Int) -> UInt32? {
-        let entry = entries[slot]
-        return entry == 0 ? nil : entry & 0xFFF
-    }
-
-    mutating func record(_ code: UInt32, for pair: UInt32, at slot: Int) {
-        entries[slot] = pair << 12 | code
-    }
-
-    mutating func clear() {
-        for slot in entries.indices { entries[slot] = 0 }
+    /// Returns the code for the match and its next byte; `nil` if the table must be cleared.
+    @inline(__always)
+    mutating func writeMatch(_ code: UInt32, to output: inout MutableSpan<UInt8>) -> UInt32? {
+        write(code, to: &output)
+        lastCode &+= 1
+        if lastCode == 1 &<< width { width &+= 1 }
+        guard lastCode == LZWCode.last else { return lastCode }
+        write(LZWCode.clear, to: &output)
+        (lastCode, width) = (LZWCode.end, LZWCode.leastWidth)
+        return nil
     }
 }
 
