@@ -14,16 +14,18 @@ package struct MemberName: Sendable, CustomStringConvertible {
 
 extension MemberName: Hashable, Comparable {
     package static func == (a: Self, b: Self) -> Bool {
-        // Compares eight bytes at once, because names are compared several times for each message.
-        var a = a.text
-        var b = b.text
-        return a.withUTF8 { a in
-            b.withUTF8 { UnsafeRawBufferPointer(a).holdsTheSame(as: UnsafeRawBufferPointer($0)) }
-        }
+        a.text.utf8.count == b.text.utf8.count && a.order(to: b) == 0
     }
 
-    package static func < (a: Self, b: Self) -> Bool {
-        a.text.utf8.lexicographicallyPrecedes(b.text.utf8)
+    package static func < (a: Self, b: Self) -> Bool { a.order(to: b) < 0 }
+
+    /// Negative if this name sorts first, and 0 if both are equal.
+    @usableFromInline
+    func order(to other: Self) -> Int {
+        var (ours, theirs): (String, String) = (text, other.text)
+        return ours.withUTF8 { ours in
+            theirs.withUTF8 { UnsafeRawBufferPointer(ours).order(to: UnsafeRawBufferPointer($0)) }
+        }
     }
 
     package func hash(into hasher: inout Hasher) {
@@ -37,20 +39,22 @@ extension MemberName: ExpressibleByStringLiteral {
 }
 
 extension UnsafeRawBufferPointer {
-    fileprivate func holdsTheSame(as other: UnsafeRawBufferPointer) -> Bool {
-        guard count == other.count else { return false }
-        var offset = 0
-        while count - offset >= 8 {
-            let word = loadUnaligned(fromByteOffset: offset, as: UInt64.self)
-            guard word == other.loadUnaligned(fromByteOffset: offset, as: UInt64.self) else {
-                return false
-            }
+    /// Compares eight bytes at once, because names are compared several times for each message.
+    fileprivate func order(to other: UnsafeRawBufferPointer) -> Int {
+        let common: Int = Swift.min(count, other.count)
+        var offset: Int = 0
+        while common - offset >= 8 {
+            let ours: UInt64 = loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+            let theirs: UInt64 = other.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+            guard ours == theirs else { return ours.bigEndian < theirs.bigEndian ? -1 : 1 }
             offset += 8
         }
-        while offset < count {
-            guard self[offset] == other[offset] else { return false }
+        while offset < common {
+            guard self[offset] == other[offset] else {
+                return Int(self[offset]) - Int(other[offset])
+            }
             offset += 1
         }
-        return true
+        return count - other.count
     }
 }

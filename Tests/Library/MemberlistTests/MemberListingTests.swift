@@ -40,9 +40,14 @@ import Wire
             case (nil, 0): clock = WallClockOffset(now: member.since, wallMicroseconds: 0)
             case (nil, _): table.append(member)
             }
-            let show = { Memberlist.Member($0, clock: clock, hasLeft: step.isMultiple(of: 2)) }
-            let kept = listing.members(of: table, in: .init(clock: clock.now, zones: 0), show: show)
-            #expect(kept == table.sorted { $0.name < $1.name }.map(show))
+            let show = { Memberlist.Member($0, clock: clock, hasLeft: step % 6 < 3) }
+            let kept = listing.members(
+                of: NameMap(table, by: \.name),
+                in: .init(clock: clock.now, zones: 0),
+                endings: UInt64(step / 3),
+                show: show
+            )
+            #expect(kept.values == table.sorted { $0.name < $1.name }.map(show))
         }
     }
 }

@@ -4,26 +4,21 @@ package import Determinism
 package import Wire
 
 /// The member table at one moment, which the threads of a node's lanes read.
-///
-/// It shares the memory of the participant's table until that changes.
 package final class MemberDirectory: Sendable {
-    private let table: MemberTable
+    /// All entries, this node's own too.
+    package let byName: NameMap<Member>
+    private let local: MemberName
     private let awaited: AwaitedMembers
 
-    fileprivate init(_ table: MemberTable, _ awaited: AwaitedMembers) {
-        self.table = table
-        self.awaited = awaited
+    fileprivate init(_ byName: NameMap<Member>, local: MemberName, _ awaited: AwaitedMembers) {
+        (self.byName, self.local, self.awaited) = (byName, local, awaited)
     }
 
-    /// All entries, this node's own first.
-    package var all: [Member] { table.members }
-
-    package subscript(name: MemberName) -> Member? { table[name] }
+    package subscript(name: MemberName) -> Member? { byName[name] }
 
     /// Every other member that is alive or suspect, sorted by name.
     package var others: [Member] {
-        table.members.dropFirst().filter { $0.state == .alive || $0.state == .suspect }
-            .sorted { $0.name < $1.name }
+        byName.values.filter { ($0.state == .alive || $0.state == .suspect) && $0.name != local }
     }
 
     /// See `Participant.awaitedUntil`.
@@ -39,7 +34,13 @@ package final class MemberDirectory: Sendable {
 }
 
 extension Participant {
-    package var directory: MemberDirectory { MemberDirectory(table, awaited) }
+    package var directory: MemberDirectory { MemberDirectory(table.byName, local: name, awaited) }
+
+    /// From now on, a `directory` shares all that is unchanged with the one before.
+    package mutating func shareDirectory() { table.share() }
+
+    /// Grows whenever `awaitedUntil` would differ.
+    package var awaitedVersion: UInt64 { awaited.version }
 
     /// Grows whenever `directory` would differ.
     package var directoryVersion: UInt64 { table.version + awaited.version }

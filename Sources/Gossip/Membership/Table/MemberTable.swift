@@ -9,6 +9,8 @@ package import Wire
 struct MemberTable: Sendable {
     private(set) var members: [Member]
     private var index = NameIndex()
+    /// The same members for other threads; a simulation of thousands of tables does without.
+    private var shared: NameMap<Member>?
     /// How many members are in each state.
     private var counts = StateCounts()
     /// Grows with every change.
@@ -27,6 +29,10 @@ struct MemberTable: Sendable {
 
     var local: Member { members[Self.localSlot] }
     var count: Int { counts.total }
+    var byName: NameMap<Member> { shared ?? NameMap(members, by: \.name) }
+
+    /// Keeps `byName` up to date from now on.
+    mutating func share() { shared = byName }
 
     func count(of state: MemberState) -> Int { counts[state] }
 
@@ -76,6 +82,7 @@ struct MemberTable: Sendable {
         let members = members
         index.insert(slot, member.announcement.nameHash) { members[$0].announcement.nameHash }
         counts[member.state] += 1
+        shared?[member.name] = member
         version += 1
         return slot
     }
@@ -85,6 +92,7 @@ struct MemberTable: Sendable {
         if members[slot].state == .alive { revisions += 1 }
         change(&members[slot])
         counts[members[slot].state] += 1
+        shared?[members[slot].name] = members[slot]
         version += 1
     }
 
@@ -104,6 +112,7 @@ struct MemberTable: Sendable {
         }
         guard !gone.isEmpty else { return [] }
         members = kept
+        for name in gone { shared?[name] = nil }
         fillIndex()
         counts = StateCounts()
         for member in kept { counts[member.state] += 1 }
@@ -131,6 +140,7 @@ struct MemberTable: Sendable {
             counted[members[slot].state] += 1
         }
         precondition(counts == counted, "\(counts), but there are \(counted)")
+        precondition(shared.map { $0.values == members.sorted { $0.name < $1.name } } ?? true)
     }
 }
 

@@ -79,7 +79,7 @@ final class LaneDetours {
         }
         guard dials + LaneDialer.relaysPerStep <= Self.dialLimit else { return }
         let ends: [MemberName] = [node.name, peer.name]
-        let candidates: [MemberName] = node.members.all
+        let candidates: [MemberName] = node.members.byName.values
             .filter { $0.state == .alive && !ends.contains($0.name) }
             .map(\.name)
         // `carries` parses the member's metadata, which would take long for a whole cluster.

@@ -198,20 +198,30 @@ public struct ReceivedMessage: Sendable, Equatable {
 
 /// Finds the member at the source address of a packet.
 ///
-/// The index is rebuilt when a message arrives after the member table has changed.
+/// The index catches up with the member table when a message arrives.
 private struct SenderIndex {
-    private var names: [Endpoint: String] = [:]
+    /// Several members can have one address; the one that was indexed first counts.
+    private var names: [Endpoint: [MemberName]] = [:]
+    private var indexed = NameMap<Membership.Member>()
     private var version: UInt64?
 
     /// Returns `nil` if no member has the address.
     mutating func name(at endpoint: Endpoint, _ participant: borrowing Participant) -> String? {
-        if version != participant.tableVersion {
-            version = participant.tableVersion
-            names.removeAll(keepingCapacity: true)
-            for member in participant.members where names[member.endpoint]?.isEmpty != false {
-                names[member.endpoint] = member.name.text
-            }
+        if exchange(&version, with: participant.tableVersion) != participant.tableVersion {
+            follow(participant.directory.byName)
         }
-        return names[endpoint]
+        return names[endpoint]?.first?.text
+    }
+
+    private mutating func follow(_ table: NameMap<Membership.Member>) {
+        let moves = table.changes(since: indexed) { $0.endpoint == $1.endpoint }
+        for (name, before, after) in moves {
+            if let former = before?.endpoint {
+                let rest: [MemberName] = names[former, default: []].filter { $0 != name }
+                names[former] = rest.isEmpty ? nil : rest
+            }
+            if let after { names[after.endpoint, default: []].append(name) }
+        }
+        indexed = table
     }
 }

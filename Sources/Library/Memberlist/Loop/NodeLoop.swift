@@ -115,6 +115,7 @@ final class NodeLoop {
             seed: UInt64.random(in: .min ... .max),
             at: loop.now
         )
+        participant.shareDirectory()
         participant.hooks = ParticipantHooks(settings.hooks, clock: wallClock)
         participant.hooks.hasLanes = { LanePool.announcesLanes($0) }
         participant.hooks.hasStopped = {
@@ -270,12 +271,14 @@ final class NodeLoop {
             WallClockOffset(now: MonotonicClock.now, wallMicroseconds: WallClock.microseconds)
         )
         let context = MemberListing.Context(clock: wallClock.now, zones: zones.version)
-        let members = listing.members(of: participant.members, in: context, show: shown)
+        let table: NameMap<Membership.Member> = inspect { $0.directory.byName }
+        let endings: UInt64 = versionBase &+ inspect { $0.awaitedVersion }
+        let members = listing.members(of: table, in: context, endings: endings, show: shown)
         published.publish(
             MemberSnapshot(
                 version: versionBase &+ tableVersion,
                 localName: participant.name.text,
-                members: members
+                byName: members
             )
         )
         delegate?.didPublish()

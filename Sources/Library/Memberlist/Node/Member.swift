@@ -7,6 +7,7 @@ import Membership
 import Messaging
 import Reactor
 import Serf
+import Synchronization
 package import Wire
 
 /// One member of the cluster, as the local node sees it.
@@ -122,31 +123,45 @@ public struct MemberSnapshot: Sendable {
     public let version: UInt64
     /// The name of the node that made the snapshot.
     public let localName: String
-    /// The members, sorted by the bytes of their names.
-    public let members: [Member]
+    private let list: MemberList
 
-    package init(version: UInt64, localName: String, members: [Member]) {
-        self.version = version
-        self.localName = localName
-        self.members = members
+    package init(version: UInt64, localName: String, byName: NameMap<Member>) {
+        self.init(version, localName, MemberList(byName))
     }
 
+    package init(version: UInt64, localName: String, members: [Member]) {
+        self.init(version, localName, MemberList(NameMap(members) { MemberName($0.name) }))
+    }
+
+    private init(_ version: UInt64, _ localName: String, _ list: MemberList) {
+        (self.version, self.localName, self.list) = (version, localName, list)
+    }
+
+    /// The members, sorted by the bytes of their names.
+    public var members: [Member] { list.sorted }
+
+    /// The members for a reader that follows their changes.
+    package var byName: NameMap<Member> { list.byName }
+
     /// Finds a member by its name, in logarithmic time.
-    public func member(named name: String) -> Member? {
-        var low = 0
-        var high = members.count
-        while low < high {
-            let middle = (low + high) / 2
-            if members[middle].name.utf8.lexicographicallyPrecedes(name.utf8) {
-                low = middle + 1
-            } else {
-                high = middle
-            }
+    public func member(named name: String) -> Member? { list.byName[MemberName(name)] }
+
+    package func with(version: UInt64) -> MemberSnapshot { Self(version, localName, list) }
+}
+
+/// Makes the array of members at its first use; most snapshots are never asked for it.
+private final class MemberList: Sendable {
+    let byName: NameMap<Member>
+    private let made = Mutex<[Member]?>(nil)
+
+    init(_ byName: NameMap<Member>) { self.byName = byName }
+
+    var sorted: [Member] {
+        made.withLock { made in
+            let members: [Member] = made ?? byName.values
+            made = members
+            return members
         }
-        guard low < members.count, members[low].name.utf8.elementsEqual(name.utf8) else {
-            return nil
-        }
-        return members[low]
     }
 }
 

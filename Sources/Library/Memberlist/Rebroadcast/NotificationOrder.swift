@@ -10,6 +10,8 @@ import Wire
 final class NotificationOrder {
     private unowned let node: NodeLoop
     private var isAlertmanagerCluster: Bool = false
+    private var counted = NameMap<Membership.Member>()
+    private var delayed: Int = 0
 
     init(_ node: NodeLoop) { self.node = node }
 
@@ -25,8 +27,13 @@ final class NotificationOrder {
         guard isAlertmanagerCluster else { return }
         let own: MemberName = node.participant.name
         // Alertmanager has no metadata, unlike other pingd nodes.
-        let delayed: Int = node.participant.members.count {
-            ($0.state == .alive || $0.state == .suspect) && $0.metadata.isEmpty && own < $0.name
+        func count(_ member: Membership.Member?) -> Int {
+            guard let member, member.metadata.isEmpty, own < member.name else { return 0 }
+            return member.state == .alive || member.state == .suspect ? 1 : 0
+        }
+        let table: NameMap<Membership.Member> = node.inspect { $0.directory.byName }
+        for (_, before, after) in table.changes(since: exchange(&counted, with: table)) {
+            delayed += count(after) - count(before)
         }
         if delayed > 0, node.readiness.delayedAlertmanagers == 0 {
             node.logger.warning(

@@ -45,7 +45,7 @@ package final class Roster: Sendable {
     private let hasCompleted = Atomic(false)
     private let hooks = Mutex<Hooks?>(nil)
     private let timeout = Alarm()
-    private let merged = Mutex<RosterSnapshot?>(nil)
+    private let merged = Mutex(RosterMerger())
     private let catalog = Mutex<ServiceCatalog?>(nil)
 
     package init(
@@ -99,12 +99,12 @@ package final class Roster: Sendable {
             guard history.changeCount == changes else { return nil }
             return RosterSnapshot(snapshot, version: version, isComplete: isComplete)
         }
-        if let known = merged.withLock({ $0 }), known.snapshot.version == version { return known }
+        if let known = merged.withLock(\.latest), known.snapshot.version == version { return known }
         let former = history.formerMembers
         guard history.changeCount == changes else { return nil }
-        let roster = RosterSnapshot(snapshot, former, version: version, isComplete: isComplete)
-        merged.withLock { $0 = roster }
-        return roster
+        return merged.withLock {
+            $0.merge(snapshot, former, changes: changes, version: version, isComplete: isComplete)
+        }
     }
 
     /// The services of all members; throws while the node has not found its cluster.

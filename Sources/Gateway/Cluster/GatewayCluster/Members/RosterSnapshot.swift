@@ -2,6 +2,7 @@
 
 package import Memberlist
 import Messaging
+import Wire
 
 /// The roster at one moment: the members of the node's table, and the former ones.
 package struct RosterSnapshot: Sendable {
@@ -13,60 +14,83 @@ package struct RosterSnapshot: Sendable {
 
     /// Shows the node's table as it is, under the roster's version.
     init(_ table: MemberSnapshot, version: UInt64, isComplete: Bool) {
-        snapshot = table.with(table.members, version: version)
-        causes = [:]
-        self.isComplete = isComplete
+        self.init(table.with(version: version), causes: [:], isComplete: isComplete)
     }
 
-    /// Merges the node's table with the former members, by the bytes of their names.
-    ///
-    /// A member that both have is shown as in the table, since the node knows better.
+    fileprivate init(_ snapshot: MemberSnapshot, causes: [String: String], isComplete: Bool) {
+        (self.snapshot, self.causes, self.isComplete) = (snapshot, causes, isComplete)
+    }
+
+    /// Merges the node's table with the former members.
     init(
-        _ snapshot: MemberSnapshot,
+        _ table: MemberSnapshot,
         _ former: [String: FormerMembers.Entry],
         version: UInt64,
         isComplete: Bool
     ) {
-        var causes: [String: String] = [:]
-        let others = former.values.sorted { $0.member.precedes($1.member) }
-        var members: [Member] = []
-        members.reserveCapacity(snapshot.members.count + others.count)
-        var index = 0
-        for entry in others {
-            let name = entry.member.name
-            while index < snapshot.members.count, snapshot.members[index].precedes(entry.member) {
-                members.append(snapshot.members[index])
-                index += 1
-            }
-            var shown = entry.ending == .removed ? nil : entry.member
-            if index < snapshot.members.count,
-                snapshot.members[index].name.utf8.elementsEqual(name.utf8)
-            {
-                let known = snapshot.members[index]
-                let isGone = known.state == .dead || known.state == .left
-                shown = isGone && entry.ending == .removed ? nil : known
-                index += 1
-            }
-            guard var shown else { continue }
-            shown.hasCrashed = shown.state == .left && entry.hasCrashed
-            members.append(shown)
-            if shown.hasFailed { causes[name] = entry.cause }
+        var merger = RosterMerger()
+        self = merger.merge(table, former, changes: 0, version: version, isComplete: isComplete)
+    }
+}
+
+/// Merges the node's table with the former members, and looks only at what differs from last time.
+struct RosterMerger: Sendable {
+    private(set) var latest: RosterSnapshot?
+    private var table = NameMap<Member>()
+    private var former: [String: FormerMembers.Entry] = [:]
+    private var formerChanges: UInt64?
+    private var shown = NameMap<Member>()
+    private var causes: [String: String] = [:]
+
+    /// - `changes`: how often the former members have changed.
+    mutating func merge(
+        _ snapshot: MemberSnapshot,
+        _ former: [String: FormerMembers.Entry],
+        changes: UInt64,
+        version: UInt64,
+        isComplete: Bool
+    ) -> RosterSnapshot {
+        if latest == nil { (table, shown) = (snapshot.byName, snapshot.byName) }
+        var names: [MemberName] = snapshot.byName.changes(since: table).map(\.name)
+        if changes != formerChanges {
+            names += [self.former, former].flatMap(\.values).map { MemberName($0.member.name) }
         }
-        members += snapshot.members[index...]
-        self.snapshot = snapshot.with(members, version: version)
-        self.causes = causes
-        self.isComplete = isComplete
+        (table, self.former, formerChanges) = (snapshot.byName, former, changes)
+        for name in names { show(name) }
+        let merged = MemberSnapshot(version: version, localName: snapshot.localName, byName: shown)
+        let roster = RosterSnapshot(merged, causes: causes, isComplete: isComplete)
+        latest = roster
+        return roster
+    }
+
+    /// A member that both have is shown as in the table, since the node knows better.
+    private mutating func show(_ name: MemberName) {
+        var member: Member? = table[name]
+        let entry: FormerMembers.Entry? = former[name.text]
+        if let entry, MemberName(entry.member.name) == name {
+            if member?.isPresent != true, entry.ending == .removed {
+                member = nil
+            } else if member == nil {
+                member = entry.member
+            }
+            let hasCrashed: Bool = member?.state == .left && entry.hasCrashed
+            member?.hasCrashed = hasCrashed
+            note(member?.hasFailed == true ? entry.cause : nil, of: name)
+        } else if entry == nil {
+            note(nil, of: name)
+        }
+        if shown[name] != member { shown[name] = member }
+    }
+
+    private mutating func note(_ cause: String?, of name: MemberName) {
+        if causes[name.text] != cause { causes[name.text] = cause }
     }
 }
 
 extension MemberSnapshot {
-    fileprivate func with(_ members: [Member], version: UInt64) -> MemberSnapshot {
-        MemberSnapshot(version: version, localName: localName, members: members)
-    }
-
     /// Compares the bytes of names; `==` would also equate other spellings of a character.
     package func isLocal(_ member: Member) -> Bool {
-        member.name.utf8.elementsEqual(localName.utf8)
+        MemberName(member.name) == MemberName(localName)
     }
 
     /// The names of the other members that are alive or suspect.
@@ -94,12 +118,6 @@ extension MemberSnapshot {
             if !former.isPresent { displaced.insert(former.name) }
         }
         return displaced
-    }
-}
-
-extension Member {
-    fileprivate func precedes(_ other: Member) -> Bool {
-        name.utf8.lexicographicallyPrecedes(other.name.utf8)
     }
 }
 

@@ -2,13 +2,16 @@
 
 import Memberlist
 import ServiceRouting
+import Wire
 
 /// Reads changed tags and records in a task, so that the gossip thread does not have to.
 package struct CatalogFollower: Sendable {
-    /// The least time between two rounds, each of which looks at every member.
+    /// The least time between two rounds.
     private static let pause: Duration = .milliseconds(5)
-    /// The same for each member, so that a flood of changes costs a large cluster no more.
+    /// The same for each member, so that a round of a large cluster takes several changes.
     private static let pauseForMember: Duration = .milliseconds(1)
+    /// Further members do not make the pause longer.
+    private static let pausingMembers: Int = 100
     /// How much longer the pause gets when rounds are slow, because the machine is overloaded.
     private static let overloadFactor: Int = 10
 
@@ -17,7 +20,7 @@ package struct CatalogFollower: Sendable {
     private let whenChanged: @Sendable (MemberServices) -> Void
     private let whenStored: @Sendable () -> Void
     /// The catalogue's members and the store's count in the last round.
-    private var former: [MemberServices] = []
+    private var former = NameMap<MemberServices>()
     private var changeCount: UInt64 = 0
     /// The members that are alive or suspect, by their latest events.
     private var present: [String: Member] = [:]
@@ -45,7 +48,8 @@ package struct CatalogFollower: Sendable {
             var follower: CatalogFollower = self
             for await _ in news {
                 let time: Duration = ContinuousClock().measure { follower.catchUp() }
-                let least: Duration = max(Self.pause, Self.pauseForMember * follower.former.count)
+                let members: Int = min(follower.former.count, Self.pausingMembers)
+                let least: Duration = max(Self.pause, Self.pauseForMember * members)
                 try? await Task.sleep(for: max(least, min(time * 50, least * Self.overloadFactor)))
             }
         }
@@ -55,7 +59,7 @@ package struct CatalogFollower: Sendable {
         guard let roster else { return }
         let count: UInt64 = roster.records.changeCount
         let catalog: ServiceCatalog = roster.servicesSoFar
-        driver?.follow(catalog.members.changes(since: former), in: catalog)
+        driver?.follow(catalog.members.changes(since: former, isSame: ===), in: catalog)
         if count != changeCount { whenStored() }
         former = catalog.members
         changeCount = count

@@ -3,7 +3,7 @@
 package import Memberlist
 import Messaging
 package import ServiceRouting
-import TextForms
+import Wire
 
 /// The instances of one member; catalogues share it until the member or its record changes.
 package final class MemberServices: Sendable {
@@ -19,7 +19,7 @@ package final class MemberServices: Sendable {
     init(_ member: Member, isLocal: Bool, _ records: RecordStore.Contents) {
         self.member = member
         self.isLocal = isLocal
-        let held: HeldRecord = records.held[member.name] ?? HeldRecord()
+        let held: HeldRecord = records.held[MemberName(member.name)] ?? HeldRecord()
         self.held = held
         own = isLocal ? records.own : nil
         known =
@@ -36,7 +36,7 @@ package final class MemberServices: Sendable {
     func isCurrent(for member: Member, _ records: RecordStore.Contents) -> Bool {
         guard member == self.member else { return false }
         if isLocal { return own == records.own }
-        return known.stamp == nil || held == records.held[member.name] ?? HeldRecord()
+        return known.stamp == nil || held == records.held[MemberName(member.name)] ?? HeldRecord()
     }
 
     package func instances(of name: ServiceName) -> [ServiceInstance] {
@@ -55,31 +55,5 @@ package final class MemberServices: Sendable {
     }
 }
 
-/// A member whose entry differs between two catalogues; `nil` where it has no entry.
-typealias MemberServicesChange = (before: MemberServices?, after: MemberServices?)
-
-extension ArraySlice<MemberServices> {
-    /// Removes the members up to this name from a sorted list, and returns the one that has it.
-    mutating func advance(to name: String, skipping skip: (MemberServices) -> Void = { _ in })
-        -> MemberServices?
-    {
-        while let next = first {
-            if next.member.name.hasSameBytes(as: name) { return removeFirst() }
-            guard next.member.name.utf8.lexicographicallyPrecedes(name.utf8) else { break }
-            skip(removeFirst())
-        }
-        return nil
-    }
-}
-
-extension [MemberServices] {
-    func changes(since former: [MemberServices]) -> [MemberServicesChange] {
-        var changes: [MemberServicesChange] = []
-        var rest: ArraySlice<MemberServices> = former[...]
-        for after in self {
-            let before = rest.advance(to: after.member.name) { changes.append(($0, nil)) }
-            if before !== after { changes.append((before, after)) }
-        }
-        return changes + rest.map { ($0, nil) }
-    }
-}
+/// A member whose entry differs between two catalogues.
+typealias MemberServicesChange = NameMap<MemberServices>.Change

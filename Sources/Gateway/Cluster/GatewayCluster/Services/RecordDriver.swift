@@ -6,6 +6,7 @@ package import Memberlist
 import Reactor
 import ServiceRouting
 import Synchronization
+import Wire
 
 /// Makes and answers the calls of `RecordExchange`, and puts its records into the roster's store.
 package final class RecordDriver: NodeFeature {
@@ -13,6 +14,7 @@ package final class RecordDriver: NodeFeature {
         var exchange: RecordExchange
         var calls: [UInt64: CheckedContinuation<[UInt8], Never>] = [:]
         var lastCall: UInt64 = 0
+        var isRingOutdated: Bool = false
     }
 
     let access: NodeAccess
@@ -31,11 +33,18 @@ package final class RecordDriver: NodeFeature {
     func follow(_ changes: [MemberServicesChange], in catalog: ServiceCatalog) {
         guard access.node.hasLanes else { return }
         let local: String = access.roster.localName
-        let ring: [String] = (catalog.behind.isEmpty ? [] : catalog.members)
-            .filter { $0.hasLanes && $0.member.state == .alive }.map(\.member.name)
+        func isInRing(_ entry: MemberServices?) -> Bool {
+            entry?.hasLanes == true && entry?.member.state == .alive
+        }
         run { state, _ in
-            if !ring.isEmpty { state.exchange.setRing(ring) }
-            for (before, after) in changes {
+            if changes.contains(where: { isInRing($0.before) != isInRing($0.after) }) {
+                state.isRingOutdated = true
+            }
+            if !catalog.behind.isEmpty, exchange(&state.isRingOutdated, with: false) {
+                let ring: [String] = catalog.members.values.filter(isInRing).map(\.member.name)
+                if !ring.isEmpty { state.exchange.setRing(ring) }
+            }
+            for (_, before, after) in changes {
                 guard let member = (after ?? before)?.member, member.name != local else { continue }
                 let stamp: RecordStamp? = after?.hasLanes == true ? after?.known.stamp : nil
                 state.exchange.hear(stamp?.version, of: member.name, isPresent: member.isPresent)

@@ -3,13 +3,14 @@
 package import Memberlist
 import ServiceRouting
 import Synchronization
+import Wire
 
 /// What the catalogue needs beside the members' tags: their records, and this node's instances.
 ///
 /// It also queues the changes for `CatalogFollower`.
 package final class RecordStore: Sendable {
     struct Contents: Sendable {
-        var held: [String: HeldRecord] = [:]
+        var held = NameMap<HeldRecord>()
         /// `nil` until this node has announced instances.
         var own: [ServiceOffer]?
         /// False for an observer and a node without lanes, which read only tags.
@@ -51,7 +52,7 @@ package final class RecordStore: Sendable {
     func enableFetching() { state.withLock { $0.contents.fetches = true } }
 
     func hold(_ held: HeldRecord, of name: String) {
-        change(name) { $0.held[name] = held == HeldRecord() ? nil : held }
+        change(name) { $0.held[MemberName(name)] = held == HeldRecord() ? nil : held }
     }
 
     func setOwn(_ offers: [ServiceOffer], of name: String) { change(name) { $0.own = offers } }

@@ -4,6 +4,7 @@ package import GatewayRequests
 package import Memberlist
 package import ServiceRouting
 import TextForms
+import Wire
 
 /// One instance at one member.
 package struct ServiceInstance: Equatable, Sendable {
@@ -98,31 +99,49 @@ package final class ServiceCatalog: Sendable {
     package let behind: [MemberServices]
     /// False for an observer and a node without lanes, which read only tags.
     package let fetchesRecords: Bool
-    /// Sorted by the bytes of their names.
-    let members: [MemberServices]
+    let members: NameMap<MemberServices>
     /// Set for good once the node has fetched the records that it found when it joined.
     let hasCaughtUp: Bool
     private let index: ServiceIndex
+    private let behindByName: NameMap<MemberServices>
+    /// What this catalogue was made of, so that the next one finds what has changed.
+    private let sources: (members: NameMap<Member>, held: NameMap<HeldRecord>)
 
     /// Reads only the members that differ from `previous`.
     init(_ roster: RosterSnapshot, _ records: RecordStore.Contents, after previous: ServiceCatalog?)
     {
         let snapshot: MemberSnapshot = roster.snapshot
-        var rest: ArraySlice<MemberServices> = (previous?.members ?? [])[...]
-        members = snapshot.members.map { member in
-            if let known = rest.advance(to: member.name), known.isCurrent(for: member, records) {
-                return known
+        let former = previous?.sources ?? (members: NameMap(), held: NameMap())
+        let names: [MemberName] =
+            snapshot.byName.changes(since: former.members).map(\.name)
+            + records.held.changes(since: former.held).map(\.name) + [
+                MemberName(snapshot.localName)
+            ]
+        var members: NameMap<MemberServices> = previous?.members ?? NameMap()
+        var changes: [MemberServicesChange] = []
+        for name in names {
+            let (before, member) = (members[name], snapshot.byName[name])
+            if member.map({ before?.isCurrent(for: $0, records) == true }) ?? (before == nil) {
+                continue
             }
-            return MemberServices(member, isLocal: snapshot.isLocal(member), records)
+            let after = member.map { MemberServices($0, isLocal: snapshot.isLocal($0), records) }
+            members[name] = after
+            changes.append((name, before, after))
         }
         var index: ServiceIndex = previous?.index ?? ServiceIndex()
-        index.apply(members.changes(since: previous?.members ?? []))
-        self.index = index
+        index.apply(changes)
+        var behind: NameMap<MemberServices> = previous?.behindByName ?? NameMap()
+        for (name, _, after) in changes {
+            behind[name] = after.flatMap { $0.known.isBehind && $0.member.isPresent ? $0 : nil }
+        }
+        (self.members, self.index, behindByName, self.behind) = (
+            members, index, behind, behind.values
+        )
+        sources = (snapshot.byName, records.held)
         version = snapshot.version
         isComplete = roster.isComplete
         fetchesRecords = records.fetches
-        behind = members.filter { $0.known.isBehind && $0.member.isPresent }
-        let isFetching: Bool = behind.contains { $0.isAwaited && $0.held.record == nil }
+        let isFetching: Bool = self.behind.contains { $0.isAwaited && $0.held.record == nil }
         hasCaughtUp =
             previous?.hasCaughtUp == true || records.fetches && roster.isComplete && !isFetching
     }

@@ -3,11 +3,12 @@
 import Memberlist
 import ServiceRouting
 import Synchronization
+import Wire
 
 /// The services by their names; a change touches only those whose instances differ.
 struct ServiceIndex: Sendable {
-    /// The instances of one service, by the bytes of their members' names.
-    private typealias Shares = [[UInt8]: [ServiceInstance]]
+    /// The instances of one service, by their members.
+    private typealias Shares = NameMap<[ServiceInstance]>
 
     /// Joins the members' instances at the first use, so a service without readers costs little.
     private final class Entry: Sendable {
@@ -19,8 +20,7 @@ struct ServiceIndex: Sendable {
         func service(_ name: ServiceName) -> Service {
             joined.withLock { joined in
                 if let joined { return joined }
-                let sorted = shares.sorted { $0.key.lexicographicallyPrecedes($1.key) }
-                let service = Service(name, instances: sorted.flatMap(\.value))
+                let service = Service(name, instances: Array(shares.values.joined()))
                 joined = service
                 return service
             }
@@ -38,8 +38,7 @@ struct ServiceIndex: Sendable {
 
     mutating func apply(_ changes: [MemberServicesChange]) {
         var changed: [ServiceName: Shares] = [:]
-        for (before, after) in changes {
-            let member: [UInt8] = Array(((after ?? before)?.member.name ?? "").utf8)
+        for (member, before, after) in changes {
             for name in (before?.known.services ?? [:]).keys
             where after?.known.services[name] == nil {
                 changed[name, default: shares(of: name)][member] = nil
@@ -56,6 +55,6 @@ struct ServiceIndex: Sendable {
     }
 
     private func shares(of name: ServiceName) -> Shares {
-        tables[table(of: name)][name]?.shares ?? [:]
+        tables[table(of: name)][name]?.shares ?? Shares()
     }
 }

@@ -9,6 +9,7 @@ import JSONText
 import Memberlist
 import Messaging
 import TextForms
+import Wire
 
 /// A request to `POST /send/batch`: a body of `POST /send` in each line, and options for all.
 struct BatchRequest: Sendable {
@@ -145,7 +146,7 @@ struct BatchRequest: Sendable {
                 } else {
                     members = try run.recipients.members(by: access, following: follows)
                     previous = (run.recipients, follows, members)
-                    comparisons += access.node.snapshot.members.count
+                    comparisons += access.node.snapshot.byName.count
                     guard comparisons <= Self.comparisonLimit else { throw .tooManyLookups }
                 }
                 all.append(members)
