@@ -29,6 +29,11 @@ import Testing
         #expect(QueueScenario.run(seed: 2_411).violations == [])
     }
 
+    /// A wiped holder's disk hangs for just under a step, so that its call seems to be late.
+    @Test(.longerWhenAsked) func `a holder does not take its own delay for another's silence`() {
+        #expect(QueueScenario.run(seed: 3_260).violations == [])
+    }
+
     @Test func `the check notices a planted loss`() {
         let violations = QueueScenario.run(seed: 3, plantsLoss: true).violations
         #expect(violations.contains { $0.hasSuffix("is lost") })

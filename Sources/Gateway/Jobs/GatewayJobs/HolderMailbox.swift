@@ -55,6 +55,9 @@ struct HolderMailbox: Sendable {
     /// Notes the member whose request follows, which needs no transaction of its own.
     mutating func sight(_ member: String) { inputs.append(.sighting(of: member)) }
 
+    /// The holder must know this before it takes the requests that have waited meanwhile.
+    mutating func noteDelayedCalls() { inputs.prepend(.returned) }
+
     /// Returns whether a transaction must begin; a stopped holder makes one to try its disk.
     mutating func wake() -> Bool {
         guard !health.isStopped || !isRetired else { return false }

@@ -285,6 +285,7 @@ final class JobDriver: Sendable {
         changeHealth { $0.note(commit, otherHolders: $1, at: $2) }
         // A late word of a holder that has just given up would make the others await its return.
         let isSilent: Bool = wasStopped || mailbox.withLock(\.health.isStopped)
+        if commit.hasDelayedCalls, !isSilent { mailbox.withLock { $0.noteDelayedCalls() } }
         for output in step.outputs {
             switch output {
             case .reply: break

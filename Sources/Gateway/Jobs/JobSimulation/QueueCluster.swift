@@ -244,6 +244,7 @@ struct QueueCluster {
             default: emit(output, of: index)
             }
         }
+        if seen.hasDelayedCalls, !next.isStopped { nodes[index].inputs.insert(.returned, at: 0) }
         changeHealth(of: index) { $0.note(seen, otherHolders: $1, at: $2) }
         if nodes[index].isStopping,
             nodes[index].holder?.holdings(nodes[index].disk.tally).isFlushed == true

@@ -30,6 +30,9 @@ package struct DiskHealth: Sendable {
             self.room = room
             self.held = held
         }
+
+        /// Whether it took so long that calls to healthy members may seem late, which they are not.
+        package var hasDelayedCalls: Bool { wait.map { $0 > QueueBudget.step / 2 } ?? false }
     }
 
     /// A disk is slow once commits that take longer than this have taken `slowTimeLimit` in a row.

@@ -102,7 +102,7 @@ package struct JobExchange: Sendable {
         replica.returns.sight(member, at: now)
     }
 
-    /// Notes that a client's node has passed this member over.
+    /// Notes that this member may have been passed over, or may take others for silent.
     mutating func noteReturn(at now: Instant) { replica.returns.awaitAll(at: now) }
 
     /// Whether every member that answers has all changes; a node that stops waits for that.

@@ -20,7 +20,7 @@ package struct Holder: Sendable {
         case reply(JobSyncReply?, from: String)
         /// A member has asked for jobs.
         case sighting(of: String)
-        /// A client's node has found this member silent, and reaches it again.
+        /// This member may have been silent: a client's node says so, or a commit has taken long.
         case returned
         /// Leases that have reached no worker.
         case undelivered([LeaseToken])
