@@ -20,6 +20,9 @@ struct ProgressScenario {
     /// A queue that is paused, and has one job.
     private static let paused: String = "paused"
     private static let longestPause: Duration = .seconds(10)
+    /// A holder whose round trips take just under a step is not passed over. A job needs five of
+    /// them to move there and reach its worker, and may become due only after two seconds.
+    private static let longestHandover: Duration = QueueBudget.step * 6
     private static let tick: Duration = .milliseconds(250)
     /// Two of the earlier jobs become due in every other one of these seconds.
     private static let seconds: Int = 70
@@ -132,7 +135,8 @@ struct ProgressScenario {
             if cluster.now - lastConfirmed > Self.longestPause {
                 note("no job got two copies for 10 s")
             }
-            if cluster.now - lastLeased > Self.longestPause { note("no earlier job ran for 10 s") }
+            let pause: Duration = hasSlowLink ? Self.longestHandover : Self.longestPause
+            if cluster.now - lastLeased > pause { note("no earlier job ran for \(pause)") }
         }
     }
 
