@@ -162,7 +162,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             dependencies: [
                 "GatewayCluster", "GatewayRequests", "Findings", "Determinism", "GatewayAPI",
                 "HTTP1", "HTTPServer", "JSONText", "JobQueue", "Journal", "Memberlist", "Reactor",
-                "Messaging", "TextForms", "WireSecurity", deque, logging,
+                "Messaging", "TextForms", "Wire", "WireSecurity", deque, logging,
             ]
         ),
         .target(

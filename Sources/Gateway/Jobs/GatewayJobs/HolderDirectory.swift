@@ -6,6 +6,7 @@ import JobQueue
 import Memberlist
 import Messaging
 import Synchronization
+import Wire
 
 /// Reads from the members' tags who holds queues, once for each version of the roster.
 final class HolderDirectory: Sendable {
@@ -29,8 +30,11 @@ final class HolderDirectory: Sendable {
     private struct State: Sendable {
         var version: UInt64?
         var view = View()
-        /// Each member's metadata, so that only changed metadata is read again.
-        var tags: [String: (metadata: [UInt8], tag: JobTag?, isEnding: Bool)] = [:]
+        var members = NameMap<Member>()
+        /// Those of them with a tag for jobs.
+        var holders = NameMap<(member: Member, tag: JobTag, isEnding: Bool)>()
+        /// Whether a holder has left; the roster can learn later that it had died before.
+        var hasLeftHolders: Bool = false
     }
 
     private let roster: Roster
@@ -53,27 +57,31 @@ final class HolderDirectory: Sendable {
     private func renew(_ state: inout State) -> Bool {
         if state.version == roster.version { return true }
         let present = roster.soFar
-        if present.isComplete { state = next(of: present.snapshot, after: state) }
+        if present.isComplete { follow(present.snapshot, &state) }
         return present.isComplete
     }
 
-    private func next(of snapshot: MemberSnapshot, after former: State) -> State {
-        var state = State(version: snapshot.version)
-        var members: [String: QueueMember] = [:]
-        for member in snapshot.members {
-            let bytes: [UInt8] = member.metadata
-            let parsed =
-                former.tags[member.name].flatMap { $0.metadata == bytes ? $0 : nil }
-                ?? (
-                    metadata: bytes, tag: JobTag(inMetadata: bytes),
-                    isEnding: MemberEnding(announcedIn: bytes) != nil
-                )
-            state.tags[member.name] = parsed
-            var tag: JobTag? = parsed.tag
-            if tag == nil, snapshot.isLocal(member) {
-                tag = ownRun.map { JobTag(.draining, run: $0) }
+    private func follow(_ snapshot: MemberSnapshot, _ state: inout State) {
+        var isOutdated: Bool = state.hasLeftHolders
+        for (name, _, member) in snapshot.byName.changes(since: state.members) {
+            let holder = member.flatMap { member in
+                let own: UInt64? = snapshot.isLocal(member) ? ownRun : nil
+                return (member.parsedTags.jobs ?? own.map { JobTag(.draining, run: $0) })
+                    .map { (member, $0, MemberEnding(announcedIn: member.metadata) != nil) }
             }
-            guard let tag else { continue }
+            isOutdated = isOutdated || holder != nil || state.holders[name] != nil
+            state.holders[name] = holder
+        }
+        (state.version, state.members) = (snapshot.version, snapshot.byName)
+        if isOutdated { makeView(&state) }
+    }
+
+    private func makeView(_ state: inout State) {
+        let former: View = exchange(&state.view, with: View())
+        state.hasLeftHolders = false
+        var members: [String: QueueMember] = [:]
+        for (member, tag, isEnding) in state.holders.values {
+            if member.state == .left { state.hasLeftHolders = true }
             let isRetired: Bool =
                 member.state == .left && tag.holderState == .draining
                 || member.isGone && tag.holderState == .holding
@@ -93,14 +101,13 @@ final class HolderDirectory: Sendable {
                 form: form
             )
             members[member.name]?.isRetired = isRetired
-            members[member.name]?.isEnding = parsed.isEnding
+            members[member.name]?.isEnding = isEnding
             // A node that ends with jobs says so before it leaves, which one that died could not.
             if tag.holderState == .stopped || roster.hasDied(member) {
-                state.view.absentSince[member.name] = former.view.absentSince[member.name] ?? .now
+                state.view.absentSince[member.name] = former.absentSince[member.name] ?? .now
             }
         }
         state.view.members.update(members, at: .origin)
         state.view.otherHolders = state.view.members.holding.count { $0 != roster.localName }
-        return state
     }
 }

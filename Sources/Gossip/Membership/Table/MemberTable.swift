@@ -199,6 +199,7 @@ package final class Announcement: Sendable {
     /// The hash of the name; different in every process.
     let nameHash: Int
     let ringPosition: UInt64
+    package let memo = MetadataMemo()
     /// Identifies the announcement in packets in shorthand; 0: they carry it in full.
     package let number: UInt32
 

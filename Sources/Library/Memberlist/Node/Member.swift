@@ -70,6 +70,7 @@ public struct Member: Sendable, Equatable {
     package let hasStopped: Bool
     /// Whether a member that is listed as left had crashed; only pingd's roster sets this.
     package var hasCrashed: Bool = false
+    let memo: MetadataMemo
 
     /// Whether messages and calls that name the member are taken now.
     package var isAddressable: Bool {
@@ -94,6 +95,7 @@ public struct Member: Sendable, Equatable {
         self.state = state
         self.incarnation = incarnation
         self.metadata = metadata
+        memo = MetadataMemo()
         self.protocolVersions = protocolVersions
         self.delegateVersions = delegateVersions
         self.sinceUnixMilliseconds = sinceUnixMilliseconds
@@ -102,6 +104,11 @@ public struct Member: Sendable, Equatable {
 }
 
 extension Member {
+    /// What `read` has made of the metadata; it runs once for each announcement of the member.
+    package func reading(or read: () -> any AnyObject & Sendable) -> any AnyObject & Sendable {
+        memo.reading(or: read)
+    }
+
     /// Whether metadata is that of pingd, or of this library with lanes.
     package static func isPingd(_ metadata: [UInt8]) -> Bool {
         Tags.exact(metadata)?[PingdTag.name] != nil || LaneCapability(metadata: metadata) != nil
@@ -257,6 +264,7 @@ extension Member {
             }
         incarnation = member.incarnation.rawValue
         metadata = member.metadata
+        memo = member.announcement.memo
         protocolVersions = .protocol(member.versions)
         delegateVersions = .delegate(member.versions)
         sinceUnixMilliseconds = clock.unixMilliseconds(at: member.since)

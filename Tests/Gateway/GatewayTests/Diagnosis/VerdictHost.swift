@@ -167,7 +167,7 @@ final class VerdictHost {
         var facts = ClusterFacts(from: .inside)
         facts.time = clock.reading.wall
         facts.members = .known(
-            roster.snapshot.facts(with: ParsedTags(), ownLosses: table.losses.facts)
+            roster.snapshot.facts(ownLosses: table.losses.facts)
         )
         facts.services = ServiceCatalog(roster, RecordStore().contents, after: nil).facts
         facts.gateways = gateways(in: roster.snapshot, among: hosts)
@@ -180,7 +180,7 @@ final class VerdictHost {
     }
 
     private func gateways(in roster: MemberSnapshot, among hosts: [VerdictHost]) -> GatewayFacts {
-        let others = ParsedTags().of(roster).compactMap { member, tags in
+        let others = roster.members.map { ($0, $0.parsedTags.duties) }.compactMap { member, tags in
             tags.isRetired || member.name == name
                 ? nil : tags.sites.map { (name: member.name, tag: $0, isAlive: member.isPresent) }
         }

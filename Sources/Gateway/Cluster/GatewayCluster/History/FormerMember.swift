@@ -40,7 +40,7 @@ extension FormerMembers {
         /// Whether the death is a guess, because the node did not run when the member ended.
         var isUnseen: Bool { ending == .died && cause.map(Self.unseenCauses.contains) == true }
 
-        var tags: MemberTags { MemberTags(inMetadata: member.metadata) }
+        var tags: MemberTags { member.parsedTags.duties }
 
         /// Whether the member was seen to die, and is listed as left.
         var hasCrashed: Bool { member.state == .left && ending == .died }

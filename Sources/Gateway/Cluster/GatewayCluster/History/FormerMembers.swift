@@ -129,7 +129,7 @@ package struct FormerMembers: Sendable {
             return false
         }
         unlistedLeaves[told.name] = nil
-        guard !MemberTags(inMetadata: told.metadata).isRetired, entries.count < Self.limit else {
+        guard !told.parsedTags.duties.isRetired, entries.count < Self.limit else {
             return false
         }
         insert(end.entry(at: now))

@@ -35,7 +35,6 @@ package final class Roster: Sendable {
     /// Woken for each new version.
     package let topic = Topic()
     package let records = RecordStore()
-    package let tags = ParsedTags()
     package let startup: Startup
     private let source: any MemberSource
     private let history: MemberHistory

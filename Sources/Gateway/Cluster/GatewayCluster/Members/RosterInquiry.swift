@@ -117,7 +117,7 @@ extension MemberSnapshot {
         let own: Int = members.firstIndex(where: isLocal) ?? 0
         let following = (members.dropFirst(own + 1) + members.prefix(own)).lazy
         return Array(
-            following.filter { $0.state == .alive && FindingTag(inMetadata: $0.metadata) != nil }
+            following.filter { $0.state == .alive && $0.parsedTags.findings != nil }
                 .map(\.name).prefix(3)
         )
     }

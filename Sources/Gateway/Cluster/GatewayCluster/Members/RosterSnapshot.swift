@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Memberlist
-import Messaging
 import Wire
 
 /// The roster at one moment: the members of the node's table, and the former ones.
@@ -124,7 +123,4 @@ extension MemberSnapshot {
 extension Member {
     /// Whether the member counts as living: it may refute a suspicion.
     package var isPresent: Bool { state == .alive || state == .suspect }
-
-    /// Whether the member announces lanes.
-    package var hasLanes: Bool { LaneCapability(metadata: metadata) != nil }
 }

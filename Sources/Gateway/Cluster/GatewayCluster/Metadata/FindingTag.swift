@@ -27,11 +27,6 @@ package enum FindingTag: Hashable, Sendable {
         self = .found(level, digest: digest)
     }
 
-    package init?(inMetadata bytes: [UInt8]) {
-        guard let tag = MemberMetadata(bytes)?.findings else { return nil }
-        self = tag
-    }
-
     /// Higher for worse findings.
     package var rank: Int {
         switch self {

@@ -47,11 +47,6 @@ package struct JobTag: Equatable, Sendable {
         self.init(holderState, run: run, release: release)
     }
 
-    package init?(inMetadata bytes: [UInt8]) {
-        guard let tag = MemberMetadata(bytes)?.jobs else { return nil }
-        self = tag
-    }
-
     package var value: String {
         let digits = String(run, radix: 36, uppercase: release == .later)
         return "\(holderState.rawValue)-\(release == .fifth ? "" : "0")\(digits)"

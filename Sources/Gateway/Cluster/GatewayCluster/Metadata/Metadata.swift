@@ -95,18 +95,6 @@ struct MemberMetadata {
     }
 }
 
-extension ReservedTag {
-    package func value(inMetadata bytes: [UInt8]) -> String? {
-        bytes.firstRange(of: rawValue.utf8) == nil ? nil : MemberMetadata(bytes)?[self]
-    }
-}
-
-extension MemberTags {
-    package init(inMetadata bytes: [UInt8]) {
-        self.init(Dictionary(MemberMetadata(bytes)?.tags ?? []) { first, _ in first })
-    }
-}
-
 /// The metadata of this node: the operator's tags and the reserved tags of pingd.
 package struct OwnMetadata: Equatable, Sendable {
     /// memberlist's `MetaMaxSize` (protocol §16).

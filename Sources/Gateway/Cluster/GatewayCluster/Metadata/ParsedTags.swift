@@ -2,24 +2,38 @@
 
 package import Findings
 package import Memberlist
-import Synchronization
+import Messaging
 
-/// Reads the members' tags, and remembers them, so that only changed metadata is parsed again.
+/// What pingd reads from a member's metadata; each announcement is parsed once.
 package final class ParsedTags: Sendable {
-    private let known = Mutex<[[UInt8]: MemberTags]>([:])
+    package let duties: MemberTags
+    package let hasLanes: Bool
+    private let reserved: [(tag: ReservedTag, value: String)]
 
-    package init() {}
+    fileprivate init(_ bytes: [UInt8]) {
+        let metadata = MemberMetadata(bytes)
+        duties = MemberTags(metadata)
+        hasLanes = LaneCapability(metadata: bytes) != nil
+        reserved = ReservedTag.allCases.compactMap { tag in metadata?[tag].map { (tag, $0) } }
+    }
 
-    /// Each member with its tags.
-    package func of(_ roster: MemberSnapshot) -> [(member: Member, tags: MemberTags)] {
-        known.withLock { known in
-            let former: [[UInt8]: MemberTags] = exchange(&known, with: [:])
-            return roster.members.map { member in
-                let metadata: [UInt8] = member.metadata
-                let tags = former[metadata] ?? MemberTags(inMetadata: metadata)
-                known[metadata] = tags
-                return (member, tags)
-            }
-        }
+    package subscript(tag: ReservedTag) -> String? { reserved.first { $0.tag == tag }?.value }
+
+    package var jobs: JobTag? { self[.jobs].flatMap { JobTag($0) } }
+    package var findings: FindingTag? { self[.findings].flatMap { FindingTag($0) } }
+}
+
+extension Member {
+    package var parsedTags: ParsedTags {
+        reading { ParsedTags(metadata) } as? ParsedTags ?? ParsedTags(metadata)
+    }
+
+    /// Whether the member announces lanes.
+    package var hasLanes: Bool { parsedTags.hasLanes }
+}
+
+extension MemberTags {
+    fileprivate init(_ metadata: MemberMetadata?) {
+        self.init(Dictionary(metadata?.tags ?? []) { first, _ in first })
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 package import Memberlist
-import Messaging
 package import ServiceRouting
 import Wire
 
@@ -25,10 +25,10 @@ package final class MemberServices: Sendable {
         known =
             own.map { KnownOffers($0) }
             ?? KnownOffers(
-                tag: MemberMetadata(member.metadata)?.services ?? "",
+                tag: member.parsedTags[.services] ?? "",
                 record: held.record
             )
-        hasLanes = LaneCapability(metadata: member.metadata) != nil
+        hasLanes = member.hasLanes
         isAwaited =
             known.isBehind && member.isPresent && hasLanes && records.fetches && held.fault == nil
     }

@@ -59,7 +59,9 @@ package struct MemberTags: Sendable {
     /// Whether the member has stopped serving the jobs on its disk.
     var hasStoppedJobs: Bool = false
 
-    package init(_ tags: [String: String] = [:]) {
+    package init() {}
+
+    package init(_ tags: [String: String]) {
         ending = MemberEnding(tags: tags)
         (lostServices, hasMoreLosses) =
             ServiceLoss.losses(inTag: tags[ReservedTag.lostServices.rawValue] ?? "")

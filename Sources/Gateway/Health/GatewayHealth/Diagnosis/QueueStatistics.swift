@@ -32,7 +32,7 @@ extension QueueReport {
         facts.changes = facts.stopped.map { ($0.member, true, $0.age) }
         for member in roster.members
         where age(of: member) < QueueFacts.repairTime
-            && JobTag(inMetadata: member.metadata)?.holderState == .holding
+            && member.parsedTags.jobs?.holderState == .holding
         {
             facts.changes.append((member.name, member.state != .alive, age(of: member)))
         }

@@ -9,9 +9,9 @@ import TextForms
 
 /// Turns the roster and its services into facts, for a node and for an observer.
 extension MemberSnapshot {
-    func facts(with tags: ParsedTags, ownLosses: [String: ServiceLoss] = [:]) -> [MemberFacts] {
-        tags.of(self).map { member, tags in
-            var facts = MemberFacts(member, isLocal: isLocal(member), tags: tags)
+    func facts(ownLosses: [String: ServiceLoss] = [:]) -> [MemberFacts] {
+        members.map { member in
+            var facts = MemberFacts(member, isLocal: isLocal(member))
             if isLocal(member) { facts.tags.lostServices = ownLosses }
             return facts
         }
@@ -20,7 +20,7 @@ extension MemberSnapshot {
 
 extension MemberFacts {
     /// A member that has crashed is dead, whatever Serf calls it.
-    init(_ member: Member, isLocal: Bool = false, tags: MemberTags? = nil) {
+    init(_ member: Member, isLocal: Bool = false) {
         let state: State =
             switch member.state {
             case .alive: .alive
@@ -31,7 +31,7 @@ extension MemberFacts {
         self.init(member.name, at: member.address, state, since: member.sinceUnixMilliseconds)
         isCalledLeft = member.hasCrashed
         if !isLocal { program = { member.program } }
-        self.tags = tags ?? MemberTags(inMetadata: member.metadata)
+        tags = member.parsedTags.duties
     }
 }
 

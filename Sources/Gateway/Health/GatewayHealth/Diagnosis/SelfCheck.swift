@@ -42,7 +42,6 @@ struct SelfCheck: Sendable {
         var gateways: GatewayFacts?
         /// What the other members have found, if they were asked.
         var reports: MemberReports?
-        var tags = ParsedTags()
         /// The members that left before this node joined, and whose tags it does not know.
         var unlistedLeaves: [String] = []
         /// This node's losses, of which its tag may have only some.
@@ -53,7 +52,7 @@ struct SelfCheck: Sendable {
         func facts(links: [FindingBody], areTested: Bool) -> ClusterFacts {
             var facts = ClusterFacts(from: .inside)
             let suspects: [MemberFacts] = report.unlistedSuspects.map { MemberFacts($0) }
-            facts.members = .known(roster.facts(with: tags, ownLosses: losses) + suspects)
+            facts.members = .known(roster.facts(ownLosses: losses) + suspects)
             facts.unlistedLeaves = unlistedLeaves
             facts.time = WallClock.microseconds / 1_000
             let lastAnswer: Instant? = report.links.values.compactMap(\.lastAnswer).max()
@@ -163,7 +162,6 @@ struct SelfCheck: Sendable {
             unansweredJoins: readiness.hasJoined ? .known(report.unansweredJoins) : .notAsked,
             queues: await ownQueues,
             gateways: await sites.gateways,
-            tags: access.roster.tags,
             unlistedLeaves: history.unlistedLeaves,
             losses: expected.losses
         )

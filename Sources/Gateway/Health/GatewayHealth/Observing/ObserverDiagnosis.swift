@@ -36,7 +36,7 @@ struct ObserverDiagnosis: Sendable {
         var facts = ClusterFacts(from: .outside)
         facts.gaps = round?.lookupFailures ?? []
         if let round, members.isComplete {
-            facts.members = .known(members.snapshot.facts(with: roster.tags))
+            facts.members = .known(members.snapshot.facts())
             let former: [String: FormerMembers.Entry] = roster.formerMembers
             facts.unlistedLeaves = round.report.untaggedLeaves.filter { former[$0] == nil }
             facts.time = WallClock.microseconds / 1_000

@@ -58,7 +58,7 @@ final class FindingCollector: Sendable {
     private func poll(_ roster: MemberSnapshot, asksUntagged: Bool = true) async -> MemberReports {
         let others = roster.members.filter { $0.state == .alive && !roster.isLocal($0) }
             .map {
-                (name: $0.name, tag: FindingTag(inMetadata: $0.metadata), hasLanes: $0.hasLanes)
+                (name: $0.name, tag: $0.parsedTags.findings, hasLanes: $0.hasLanes)
             }
         var poll = FindingPoll(
             others.filter { asksUntagged || $0.tag != nil },

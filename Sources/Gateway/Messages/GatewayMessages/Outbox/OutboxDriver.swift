@@ -107,8 +107,7 @@ final class OutboxDriver: Sendable {
             body = NextBatchHeader(previous: previous, token: token).bytes + body
         }
         // An earlier release lacks the method, and 0.1.0 would pass the call to its application.
-        let metadata: [UInt8] = (try? access.roster.member(named: call.recipient))?.metadata ?? []
-        if JobTag(inMetadata: metadata)?.release == .later {
+        if (try? access.roster.member(named: call.recipient))?.parsedTags.jobs?.release == .later {
             body = CheckedBatch(body: body, isNext: method == .deliverNext).bytes
             method = .deliverChecked
         }

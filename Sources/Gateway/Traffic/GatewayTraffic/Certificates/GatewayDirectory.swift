@@ -5,6 +5,7 @@ import GatewayCluster
 import GatewayRequests
 import Memberlist
 import Synchronization
+import Wire
 
 /// Finds the gateways with `--public-acme` by their tag, and gives this node its own.
 final class GatewayDirectory: Sendable {
@@ -19,7 +20,8 @@ final class GatewayDirectory: Sendable {
 
     private struct State: Sendable {
         /// The live gateways, this one too, in a version of the roster.
-        var known: (version: UInt64, tags: [String: String])?
+        var known: (version: UInt64?, tags: [String: String]) = (nil, [:])
+        var members = NameMap<Member>()
         var firstRound: Int64?
         var completeSince: Int64?
         var lastAnnouncement: Int64 = 0
@@ -45,14 +47,19 @@ final class GatewayDirectory: Sendable {
 
     /// The tags of the live gateways, this one too.
     var gateways: [String: String] {
-        let version = roster.version
-        if let known = state.withLock(\.known), known.version == version { return known.tags }
-        var tags: [String: String] = [:]
-        for member in roster.soFar.snapshot.members where member.isPresent {
-            tags[member.name] = ReservedTag.certificates.value(inMetadata: member.metadata)
+        state.withLock { state in
+            guard case let version = roster.version, version != state.known.version else {
+                return state.known.tags
+            }
+            let members: NameMap<Member> = roster.soFar.snapshot.byName
+            for (name, _, member) in members.changes(since: state.members) {
+                let tag: String? =
+                    member?.isPresent == true ? member?.parsedTags[.certificates] : nil
+                if tag != state.known.tags[name.text] { state.known.tags[name.text] = tag }
+            }
+            (state.known.version, state.members) = (version, members)
+            return state.known.tags
         }
-        state.withLock { $0.known = (version, tags) }
-        return tags
     }
 
     /// Sets or removes this node's tag if necessary, and looks at the members.

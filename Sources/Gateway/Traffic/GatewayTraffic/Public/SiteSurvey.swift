@@ -98,7 +98,8 @@ package final class SiteSurvey: NodeFeature {
 
     /// The other gateways in any state, except the retired ones.
     private func gateways(in roster: MemberSnapshot) -> [Gateway] {
-        access.roster.tags.of(roster).compactMap { member, tags in
+        roster.members.compactMap { member in
+            let tags: MemberTags = member.parsedTags.duties
             guard let tag = tags.sites, !roster.isLocal(member), !tags.isRetired else { return nil }
             return (member, tag)
         }
@@ -107,8 +108,8 @@ package final class SiteSurvey: NodeFeature {
     private static func membersWithoutStickiness(in roster: MemberSnapshot) -> [String] {
         roster.members.filter {
             $0.state == .alive && !roster.isLocal($0) && $0.hasLanes
-                && FindingTag(inMetadata: $0.metadata) == nil
-                && ReservedTag.sites.value(inMetadata: $0.metadata) == nil
+                && $0.parsedTags.findings == nil
+                && $0.parsedTags[.sites] == nil
         }.map(\.name)
     }
 
