@@ -21,7 +21,7 @@ package final class EventLoop {
     /// block; set it before `run()`.
     package var gathersWakes = false
 
-    private var guests: [any LoopGuest] = []
+    @usableFromInline var guests: [any LoopGuest] = []
     private var poller: Poller
     /// Indexed by descriptor.
     private var registrations: [Registration?] = []
@@ -87,6 +87,7 @@ package final class EventLoop {
     /// Keeps an object beside the `resident`, at most one of each class.
     package func host(_ guest: any LoopGuest) { guests.append(guest) }
 
+    @inlinable
     package func guest<Guest: LoopGuest>(_ kind: Guest.Type) -> Guest? {
         for guest in guests where type(of: guest) == kind { return unsafeDowncast(guest, to: kind) }
         return nil

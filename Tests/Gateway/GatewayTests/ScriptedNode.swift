@@ -76,6 +76,7 @@ final class ScriptedNode: ClusterNode {
     var snapshot: MemberSnapshot { script.withLock { $0.snapshot } }
     var snapshotVersion: UInt64 { snapshot.version }
     var readiness: Node.Readiness { script.withLock { $0.readiness } }
+    var isLeaving: Bool { readiness.isLeaving }
 
     func perform(_ work: @escaping @Sendable () -> Void) { work() }
 

@@ -153,13 +153,15 @@ package struct Head: Sendable {
 
     /// Compares the path without making a text of it.
     package func hasPath(_ text: String) -> Bool {
-        Int(fields.layout.pathEnd - fields.layout.targetStart) == text.utf8.count
-            && targetBegins(with: text)
+        let range: Range<Int> = Int(fields.layout.targetStart)..<Int(fields.layout.pathEnd)
+        return range.count == text.utf8.count
+            && text.withBytes { fields.storage.span.extracting(range).equals($0) }
     }
 
-    package func targetBegins(with text: String) -> Bool {
+    package func targetBegins(with text: StaticString) -> Bool {
         let target: Span<UInt8> = fields.storage.span.extracting(targetRange)
-        return text.withBytes { target.extracting(first: $0.count).equals($0) }
+        return target.count >= text.utf8CodeUnitCount
+            && target.holds(text, at: 0..<text.utf8CodeUnitCount)
     }
 
     /// The query without its question mark.

@@ -48,6 +48,7 @@ extension HeaderFields {
         append(FieldName(name), name, value)
     }
 
+    @inline(__always)
     private mutating func append(
         _ meaning: FieldName,
         _ name: borrowing Span<UInt8>,

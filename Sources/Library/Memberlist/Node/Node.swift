@@ -257,6 +257,7 @@ extension Node {
     ///
     /// Reading this never waits.
     public var readiness: Readiness { published.readiness }
+    package var isLeaving: Bool { published.isLeaving }
 
     /// The changes of the member table from now on, complete and in order.
     ///

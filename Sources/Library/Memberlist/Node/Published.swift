@@ -13,6 +13,8 @@ final class Published: Sendable {
     private let state: Mutex<State>
     /// The version of the snapshot, for readers that need no more.
     private let latestVersion = Atomic<UInt64>(0)
+    /// The same for `readiness.isLeaving`, which each proxied request reads.
+    private let leaves = Atomic<Bool>(false)
     let latestProbes = LatestProbes(last: UInt64(max(0, WallClock.microseconds)))
     let routes = LaneRoutes()
 
@@ -29,8 +31,15 @@ final class Published: Sendable {
 
     var readiness: Node.Readiness {
         get { state.withLock { $0.readiness } }
-        set { state.withLock { $0.readiness = newValue } }
+        set {
+            state.withLock { state in
+                state.readiness = newValue
+                leaves.store(newValue.isLeaving, ordering: .releasing)
+            }
+        }
     }
+
+    var isLeaving: Bool { leaves.load(ordering: .acquiring) }
 
     func publish(_ snapshot: MemberSnapshot) {
         state.withLock { state in

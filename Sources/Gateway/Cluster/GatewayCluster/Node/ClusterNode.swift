@@ -28,6 +28,8 @@ extension MemberSource {
 ///
 /// In a test it is a script that can report every failure.
 package protocol ClusterNode: MemberSource {
+    /// The same as in `readiness`, at less cost.
+    var isLeaving: Bool { get }
     var hasLanes: Bool { get }
     var speaksSerf: Bool { get }
     var latestProbes: LatestProbes { get }

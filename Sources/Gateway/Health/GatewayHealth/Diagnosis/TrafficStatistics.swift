@@ -10,7 +10,8 @@ extension TrafficFacts {
     /// `clock` is the time of the snapshot in milliseconds since 1970.
     init(_ seen: TrafficSnapshot, clock: Int64) {
         self.init()
-        for (key, tally) in seen.table.tallies.sorted(by: { $0.key < $1.key }) {
+        let failing = seen.table.tallies.filter { $1.watch.failingTime(at: seen.time) != nil }
+        for (key, tally) in failing.sorted(by: { $0.key < $1.key }) {
             // An instance that is not healthy was taken out, or has a finding of its own.
             guard let time = tally.watch.failingTime(at: seen.time),
                 key.instance == nil || seen.healthy.contains(key)

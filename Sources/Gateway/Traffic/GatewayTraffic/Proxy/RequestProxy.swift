@@ -194,7 +194,7 @@ package final class RequestProxy: Sendable {
 
     /// Counts one more request against the limit of its service or member.
     func permit(for destination: Destination) throws(Problem) -> StreamLimit.Permit {
-        guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
+        guard !access.node.isLeaving else { throw .server(.shuttingDown) }
         switch destination {
         case .member(let name):
             if let permit = streams.share(of: .clients(of: name)).admit() { return permit }

@@ -9,7 +9,8 @@ import Synchronization
 
 /// Serves the files with which an ACME client proves that it controls a host (RFC 8555 §8.3).
 final class ChallengeFiles: Sendable {
-    static let folder: String = "/.well-known/acme-challenge/"
+    private static var prefix: StaticString { "/.well-known/acme-challenge/" }
+    static let folder: String = "\(prefix)"
     /// Bytes of a file; a real one has about 90.
     private static let fileBytes: Int = 1_024
     /// Requests that may wait for the disk; further ones get 503.
@@ -25,7 +26,7 @@ final class ChallengeFiles: Sendable {
     }
 
     static func isChallenge(_ head: borrowing Head) -> Bool {
-        head.targetBegins(with: folder) && isChallenge(head.path)
+        head.targetBegins(with: prefix) && isChallenge(head.path)
     }
 
     static func token(in path: String) -> String {

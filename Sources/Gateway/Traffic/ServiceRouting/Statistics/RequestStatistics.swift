@@ -6,9 +6,10 @@ import Determinism
 package struct ResponseTimes: Equatable, Sendable {
     /// The upper bounds in microseconds, from 0.1 ms to 800 s; `pingd.traffic` relies on them.
     package static let bounds: [Int64] = [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000]
-        .flatMap { (scale: Int64) -> [Int64] in
-            [100, 125, 150, 200, 250, 300, 400, 500, 600, 800].map { $0 * scale }
-        }
+        .flatMap { (scale: Int64) -> [Int64] in steps.indices.map { steps[$0] * scale } }
+    private static let steps: InlineArray<10, Int64> = [
+        100, 125, 150, 200, 250, 300, 400, 500, 600, 800,
+    ]
 
     /// Ends with the last bucket that is not empty.
     package private(set) var counts: [Int] = []
@@ -18,12 +19,13 @@ package struct ResponseTimes: Equatable, Sendable {
     /// The last bucket also takes longer times.
     static func bucket(ofNanoseconds time: Int64) -> Int {
         let microseconds: Int64 = time / 1_000
-        let bounds: [Int64] = bounds
-        var bucket: Int = 0
         // First the power of ten, and then the step within it.
-        while bucket + 10 < bounds.count, microseconds > bounds[bucket + 9] { bucket += 10 }
-        while bucket + 1 < bounds.count, microseconds > bounds[bucket] { bucket += 1 }
-        return bucket
+        var (first, scale, step): (Int, Int64, Int) = (0, 1, 0)
+        while scale < 1_000_000, microseconds > steps[9] * scale {
+            (first, scale) = (first + steps.count, scale * 10)
+        }
+        while step < 9, microseconds > steps[step] &* scale { step += 1 }
+        return first + step
     }
 
     package mutating func add(_ count: Int, to bucket: Int) {
