@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Counts the instructions that three nodes together take to add, lease and acknowledge a job.
 
-Clients ask each node in turn. The nodes' clocks run a hundred times slower, so that callgrind and
-a busy machine cause no timeout, and work by the clock hardly counts.
+Clients ask each node in turn.
 """
 
 import contextlib
-import functools
 import http.client
 import json
 import tempfile
@@ -14,13 +12,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from counting import counted, free_ports, quietly, running, stripped, total, wait_until
+from counting import Nodes
 
 NODES: int = 3
-FAKETIME: str = "/usr/$LIB/faketime/libfaketimeMT.so.1"
-SLOW_CLOCK: list[str] = ["env", f"LD_PRELOAD={FAKETIME}", "FAKETIME=+0 x0.01"]
-# What it takes to slow the clock is not counted.
-WITHOUT_CLOCK: list[str] = ["--toggle-collect=clock_gettime", "--collect-atstart=yes"]
 
 
 @dataclass(frozen=True)
@@ -62,12 +56,6 @@ class Client:
         return body
 
 
-def knows_holders(number: int, port: int) -> bool:
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=120)) as link:
-        link.request("GET", "/members")
-        return link.getresponse().read().count(b'"pingd.jobs":"h') == number
-
-
 def work(load: Load, ports: list[int], number: int) -> None:
     """One round, with payloads of 80 to 120 bytes."""
     clients = [Client(ports[(number + index) % NODES]) for index in range(load.clients)]
@@ -90,24 +78,10 @@ def work(load: Load, ports: list[int], number: int) -> None:
 
 def count(load: Load, program: str) -> int:
     with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as programs:
-        folder = Path(name)
-        pingd = stripped(program, folder)
-        free = free_ports(2 * NODES)
-        gossip, ports = free[:NODES], free[NODES:]
-        pids: list[str] = []
-        for node in range(NODES):
-            command = [pingd, "--name", f"node{node}", "--data-dir", f"{folder}/disk{node}"]
-            command += ["--bind", f"127.0.0.1:{gossip[node]}", "--http", f"127.0.0.1:{ports[node]}"]
-            command += [f"--join=127.0.0.1:{port}" for port in gossip[:node]]
-            command = SLOW_CLOCK + counted(WITHOUT_CLOCK + command, folder / f"count{node}")
-            pids.append(str(programs.enter_context(running(command, folder / f"log{node}")).pid))
-            wait_until(functools.partial(knows_holders, node + 1, ports[node]), "a node is missing")
-        wait_until(lambda: all(knows_holders(NODES, port) for port in ports), "no holders")
+        nodes = Nodes(program, Path(name), programs, NODES, has_disks=True)
         for number in range(NODES):
-            work(load, ports, number)
-        quietly("callgrind_control", "--instr=on", *pids)
+            work(load, nodes.ports, number)
+        nodes.count()
         for number in range(load.rounds):
-            work(load, ports, NODES + number)
-        quietly("callgrind_control", "--dump", *pids)
-        jobs = load.rounds * load.clients * load.size
-        return sum(map(total, folder.glob("count?.1-*"))) // jobs
+            work(load, nodes.ports, NODES + number)
+        return sum(nodes.count()) // (load.rounds * load.clients * load.size)

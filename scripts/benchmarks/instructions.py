@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Counts the instructions of one request, for pingd and for haproxy, and those of a job.
+"""Counts the instructions of a request beside haproxy's, a job, a message and a changed member.
 
 A request counts in the thread that serves, between two moments under load. The other threads work
 by the clock, which valgrind does not slow down. With --check, pingd must keep the budgets of
@@ -19,6 +19,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import counted_jobs
+import counted_members
+import counted_messages
 from counting import counted, free_ports, quietly, running, stripped, total, wait_until
 
 BUDGETS: Path = Path(__file__).with_name("budgets.json")
@@ -172,6 +174,8 @@ def check(program: str) -> bool:
     for name, budget in budgets.items():
         if name in CASES:
             title, found = CASES[name].title, count(CASES[name], program, is_alone=True)
+        elif sent := counted_messages.LOADS.get(name):
+            title, found = sent.title, counted_messages.count(sent, program)
         else:
             load = counted_jobs.LOADS[name]
             title, found = load.title, counted_jobs.count(load, program)
@@ -197,6 +201,14 @@ def main() -> int:
     print("\ninstructions of three nodes")
     for load in counted_jobs.LOADS.values():
         print(f"{load.title:40}{counted_jobs.count(load, arguments.program):10,}")
+    print("\ninstructions of the dearest shape")
+    for sent in counted_messages.LOADS.values():
+        print(f"{sent.title:40}{counted_messages.count(sent, arguments.program):10,}")
+    sizes = counted_members.SIZES
+    print(f"\n{'instructions of a node, with members':40}{sizes[0]:10,}{sizes[1]:10,}{'ratio':>8}")
+    counts = [counted_members.count(size, arguments.program) for size in sizes]
+    for kind, few, many in zip(counted_members.KINDS, *counts, strict=True):
+        print(f"{kind:40}{few:10,}{many:10,}{many / few:8.2f}")
     return 0
 
 
