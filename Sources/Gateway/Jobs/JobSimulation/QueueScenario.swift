@@ -219,11 +219,30 @@ package struct QueueScenario {
         }
     }
 
+    /// A job that never had a second copy stays when its only one is damaged, for an operator.
+    private mutating func cancelDamagedJobs() {
+        let records: [JobRecord] = cluster.nodes.flatMap(\.disk.all.values)
+        let lost: [Job] = records.filter { $0.isDamaged && $0.endedAt == nil }.map(\.job)
+        for job in lost.sorted(by: { $0.id < $1.id }) {
+            let ids: [Job.ID] = (0..<job.count).map { job.ids[$0] }.filter(excused.contains)
+            let request = QueueRequest(.cancel(ids), in: job.queue)
+            _ = QueueErrands.begin(
+                request,
+                at: cluster.serving[0],
+                to: job.primary,
+                within: QueueBudget.search,
+                in: &cluster
+            )
+        }
+        if !lost.isEmpty { pass(30) }
+    }
+
     /// Lets the workers finish, and the tombstones expire.
     private mutating func finish() {
         clients.isSending = false
         clients.workers = 20
         _ = wait(2_000) { $0.nodes.allSatisfy { $0.disk.tally.primaries.isEmpty } }
+        cancelDamagedJobs()
         clients.workers = 0
         for _ in 0..<120 where !clients.isIdle { pass(1) }
         guard cluster.nodes.allSatisfy({ $0.disk.tally.primaries.isEmpty }) else {
