@@ -3,20 +3,23 @@
 /// The unique name of a member, compared byte by byte (protocol §3, §15.3).
 ///
 /// Swift's `String` considers canonically equivalent texts equal, and the protocol does not.
+@usableFromInline
 package struct MemberName: Sendable, CustomStringConvertible {
     package let text: String
 
     package init(_ text: String) { self.text = text }
 
     package var isEmpty: Bool { text.isEmpty }
-    package var description: String { text }
+    @usableFromInline package var description: String { text }
 }
 
 extension MemberName: Hashable, Comparable {
+    @usableFromInline
     package static func == (a: Self, b: Self) -> Bool {
         a.text.utf8.count == b.text.utf8.count && a.order(to: b) == 0
     }
 
+    @usableFromInline
     package static func < (a: Self, b: Self) -> Bool { a.order(to: b) < 0 }
 
     /// Negative if this name sorts first, and 0 if both are equal.
@@ -28,6 +31,7 @@ extension MemberName: Hashable, Comparable {
         }
     }
 
+    @usableFromInline
     package func hash(into hasher: inout Hasher) {
         var text = text
         text.withUTF8 { hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
@@ -35,6 +39,7 @@ extension MemberName: Hashable, Comparable {
 }
 
 extension MemberName: ExpressibleByStringLiteral {
+    @usableFromInline
     package init(stringLiteral value: String) { self.init(value) }
 }
 

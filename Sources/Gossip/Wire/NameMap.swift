@@ -7,9 +7,10 @@
 /// change. This map keeps its entries in pages, and its copies share each page that neither has
 /// written to. Among 5,000 members, a change copies one page and a list of about a hundred, and
 /// `changes(since:)` looks into that page alone.
+@usableFromInline
 package struct NameMap<Value: Sendable>: Sendable {
     /// An entry that differs between two maps; `nil` where a map lacks it.
-    package typealias Change = (name: MemberName, before: Value?, after: Value?)
+    @usableFromInline package typealias Change = (name: MemberName, before: Value?, after: Value?)
 
     @usableFromInline typealias Entry = (name: MemberName, value: Value)
 
@@ -71,7 +72,7 @@ package struct NameMap<Value: Sendable>: Sendable {
         var (page, end): (Int, Int) = (0, pages.count)
         while end - page > 1 {
             let middle: Int = (page + end) / 2
-            if name < pages[middle][0].name { end = middle } else { page = middle }
+            if name.order(to: pages[middle][0].name) < 0 { end = middle } else { page = middle }
         }
         var (low, high): (Int, Int) = (0, pages[page].count)
         while low < high {

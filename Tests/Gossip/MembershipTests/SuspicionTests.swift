@@ -3,7 +3,7 @@
 import Determinism
 import TestSupport
 import Testing
-import Wire
+public import Wire
 
 @testable import Membership
 
