@@ -20,8 +20,9 @@ struct ProgressScenario {
     /// A queue that is paused, and has one job.
     private static let paused: String = "paused"
     private static let longestPause: Duration = .seconds(10)
-    /// A holder whose round trips take just under a step is not passed over. A job needs five of
-    /// them to move there and reach its worker, and may become due only after two seconds.
+    /// A holder whose round trips take just under a step is not passed over.
+    ///
+    /// A job needs five of them to reach its worker there, and may be due only after two seconds.
     private static let longestHandover: Duration = QueueBudget.step * 6
     private static let tick: Duration = .milliseconds(250)
     /// Two of the earlier jobs become due in every other one of these seconds.
