@@ -6,6 +6,7 @@ package import GatewayCluster
 package import Memberlist
 import Reactor
 import Synchronization
+import Wire
 
 /// Finds out which sites the gateways have, and whether they serve them
 /// (docs/internals/shared-findings.md#sites).
@@ -19,6 +20,8 @@ package final class SiteSurvey: NodeFeature {
     private let check: SiteCheck
     private let access: NodeAccess
     private let lists = SiteLists()
+    /// The members of the last look, and the other gateways among them.
+    private let followed = Mutex((members: NameMap<Member>(), gateways: NameMap<Gateway>()))
     private let surveys = SharedTask<(GatewayFacts, start: Instant)>(for: .milliseconds(500))
 
     package init(_ route: PublicRoute, access: NodeAccess) {
@@ -98,10 +101,16 @@ package final class SiteSurvey: NodeFeature {
 
     /// The other gateways in any state, except the retired ones.
     private func gateways(in roster: MemberSnapshot) -> [Gateway] {
-        roster.members.compactMap { member in
-            let tags: MemberTags = member.parsedTags.duties
-            guard let tag = tags.sites, !roster.isLocal(member), !tags.isRetired else { return nil }
-            return (member, tag)
+        followed.withLock { followed in
+            for (name, _, member) in roster.byName.changes(since: followed.members) {
+                followed.gateways[name] = member.flatMap { member in
+                    let tags: MemberTags = member.parsedTags.duties
+                    guard !roster.isLocal(member), !tags.isRetired else { return nil }
+                    return tags.sites.map { (member, $0) }
+                }
+            }
+            followed.members = roster.byName
+            return followed.gateways.values
         }
     }
 
