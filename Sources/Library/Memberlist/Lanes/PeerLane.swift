@@ -219,7 +219,7 @@ final class PeerLane: DeadlineHandler {
         pool.counts.messagesAcknowledged += UInt64(count)
     }
 
-    /// Takes back the copies of a queue of which nothing was written, so that none can arrive.
+    /// Takes back the unwritten copies of a queue, so that they cannot arrive.
     ///
     /// - `evenIfWritten`: also forgets the other copies that are not sent.
     func withdraw(_ queue: BatchQueue, within frames: ClosedRange<UInt64>, evenIfWritten: Bool)
