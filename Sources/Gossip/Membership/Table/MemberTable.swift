@@ -188,37 +188,6 @@ extension Member: Equatable {
     }
 }
 
-/// What a member last said of itself, as values and as the encoded message.
-///
-/// One immutable object, shared by the table, the broadcast queue and, in a simulation, by all
-/// participants that know it. So a member costs a table only a few words.
-package final class Announcement: Sendable {
-    package let alive: Alive
-    /// The message as it is gossiped.
-    package let encoded: [UInt8]
-    /// The hash of the name; different in every process.
-    let nameHash: Int
-    let ringPosition: UInt64
-    package let memo = MetadataMemo()
-    /// Identifies the announcement in packets in shorthand; 0: they carry it in full.
-    package let number: UInt32
-
-    package init(_ alive: Alive, number: UInt32 = 0) {
-        self.alive = alive
-        self.number = number
-        encoded = alive.encoded()
-        nameHash = alive.node.hashValue
-        ringPosition = WatchRing.position(of: alive.node)
-    }
-
-    /// The same announcement with other versions.
-    func with(versions: VersionVector) -> Announcement {
-        var alive = alive
-        alive.versions = versions
-        return Announcement(alive)
-    }
-}
-
 struct StateCounts: Equatable, Sendable {
     private var alive = 0
     private var suspect = 0
