@@ -12,7 +12,6 @@ package final class MemberServices: Sendable {
     package let held: HeldRecord
     /// Whether the record that the tag names is expected at any moment.
     package let isAwaited: Bool
-    let hasLanes: Bool
     private let isLocal: Bool
     private let own: [ServiceOffer]?
 
@@ -28,9 +27,9 @@ package final class MemberServices: Sendable {
                 tag: member.parsedTags[.services] ?? "",
                 record: held.record
             )
-        hasLanes = member.hasLanes
         isAwaited =
-            known.isBehind && member.isPresent && hasLanes && records.fetches && held.fault == nil
+            known.isBehind && member.isPresent && member.hasLanes && records.fetches
+            && held.fault == nil
     }
 
     func isCurrent(for member: Member, _ records: RecordStore.Contents) -> Bool {

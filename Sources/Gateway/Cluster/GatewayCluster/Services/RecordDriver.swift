@@ -34,7 +34,7 @@ package final class RecordDriver: NodeFeature {
         guard access.node.hasLanes else { return }
         let local: String = access.roster.localName
         func isInRing(_ entry: MemberServices?) -> Bool {
-            entry?.hasLanes == true && entry?.member.state == .alive
+            entry?.member.hasLanes == true && entry?.member.state == .alive
         }
         run { state, _ in
             if changes.contains(where: { isInRing($0.before) != isInRing($0.after) }) {
@@ -46,7 +46,7 @@ package final class RecordDriver: NodeFeature {
             }
             for (_, before, after) in changes {
                 guard let member = (after ?? before)?.member, member.name != local else { continue }
-                let stamp: RecordStamp? = after?.hasLanes == true ? after?.known.stamp : nil
+                let stamp: RecordStamp? = after?.member.hasLanes == true ? after?.known.stamp : nil
                 state.exchange.hear(stamp?.version, of: member.name, isPresent: member.isPresent)
             }
         }

@@ -91,6 +91,8 @@ package struct Service: Sendable {
 
 /// The services that the members of one snapshot announce; `Roster` keeps the latest.
 package final class ServiceCatalog: Sendable {
+    private typealias Sources = (members: NameMap<Member>, held: NameMap<HeldRecord>)
+
     /// The version of the roster.
     package let version: UInt64
     /// False while the node has not found its cluster, so that instances may be missing.
@@ -105,29 +107,14 @@ package final class ServiceCatalog: Sendable {
     private let index: ServiceIndex
     private let behindByName: NameMap<MemberServices>
     /// What this catalogue was made of, so that the next one finds what has changed.
-    private let sources: (members: NameMap<Member>, held: NameMap<HeldRecord>)
+    private let sources: Sources
 
     /// Reads only the members that differ from `previous`.
     init(_ roster: RosterSnapshot, _ records: RecordStore.Contents, after previous: ServiceCatalog?)
     {
         let snapshot: MemberSnapshot = roster.snapshot
-        let former = previous?.sources ?? (members: NameMap(), held: NameMap())
-        let names: [MemberName] =
-            snapshot.byName.changes(since: former.members).map(\.name)
-            + records.held.changes(since: former.held).map(\.name) + [
-                MemberName(snapshot.localName)
-            ]
         var members: NameMap<MemberServices> = previous?.members ?? NameMap()
-        var changes: [MemberServicesChange] = []
-        for name in names {
-            let (before, member) = (members[name], snapshot.byName[name])
-            if member.map({ before?.isCurrent(for: $0, records) == true }) ?? (before == nil) {
-                continue
-            }
-            let after = member.map { MemberServices($0, isLocal: snapshot.isLocal($0), records) }
-            members[name] = after
-            changes.append((name, before, after))
-        }
+        let changes = Self.update(&members, to: snapshot, records, since: previous?.sources)
         var index: ServiceIndex = previous?.index ?? ServiceIndex()
         index.apply(changes)
         var behind: NameMap<MemberServices> = previous?.behindByName ?? NameMap()
@@ -144,6 +131,26 @@ package final class ServiceCatalog: Sendable {
         let isFetching: Bool = self.behind.contains { $0.isAwaited && $0.held.record == nil }
         hasCaughtUp =
             previous?.hasCaughtUp == true || records.fetches && roster.isComplete && !isFetching
+    }
+
+    /// Reads anew the members whose entry or record differs from `former`, and returns the changes.
+    private static func update(
+        _ members: inout NameMap<MemberServices>,
+        to snapshot: MemberSnapshot,
+        _ records: RecordStore.Contents,
+        since former: Sources?
+    ) -> [MemberServicesChange] {
+        var names: [MemberName] = [MemberName(snapshot.localName)]
+        names += snapshot.byName.changes(since: former?.members ?? NameMap()).map(\.name)
+        names += records.held.changes(since: former?.held ?? NameMap()).map(\.name)
+        return names.compactMap { name in
+            let (before, member) = (members[name], snapshot.byName[name])
+            let isCurrent: Bool? = member.map { before?.isCurrent(for: $0, records) == true }
+            if isCurrent ?? (before == nil) { return nil }
+            let after = member.map { MemberServices($0, isLocal: snapshot.isLocal($0), records) }
+            members[name] = after
+            return (name, before, after)
+        }
     }
 
     /// All services, by name.
