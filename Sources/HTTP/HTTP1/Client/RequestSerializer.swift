@@ -28,8 +28,7 @@ extension Head {
         }
         let (start, end): (Int, Int) = (targetRange.lowerBound, targetRange.upperBound)
         let text: Span<UInt8> = fields.storage.span
-        return start < end && text.firstUnprintable(from: start, to: end) == end
-            && text.first(ASCII.space, from: start, to: end) == end
+        return start < end && text.firstInvisible(from: start, to: end) == end
     }
 
     /// Serializes a head that `isValid` (RFC 9112 §3).

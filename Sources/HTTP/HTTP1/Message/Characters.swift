@@ -164,6 +164,12 @@ extension Span<UInt8> {
         search(from: start, to: end) { word, ones in (word &- ones &* 0x20) | (word &+ ones) }
     }
 
+    /// The same, where a space counts as not printable.
+    @inline(__always)
+    func firstInvisible(from start: Int, to end: Int) -> Int {
+        search(from: start, to: end) { word, ones in (word &- ones &* 0x21) | (word &+ ones) }
+    }
+
     /// The index of the first control character but the tab from `start` on; else `end`.
     @inline(__always)
     func firstControl(from start: Int, to end: Int) -> Int {

@@ -76,7 +76,9 @@ final class RequestIDGenerator {
         count &+= 1
         // Only the last digit changes, unless there is a carry.
         write(count, at: count & 31 == 0 ? 8..<15 : 14..<15)
-        return String(decoding: text, as: UTF8.self)
+        return String(unsafeUninitializedCapacity: text.count) {
+            $0.initialize(fromContentsOf: text)
+        }
     }
 
     /// The client's ID, if it has 1 to 128 visible ASCII characters.

@@ -42,7 +42,7 @@ final class Exchange {
     /// Takes the request of a client of this node.
     func open(_ head: consuming Head, _ body: RequestBody, from ingress: consuming Ingress) {
         state.body = body
-        state.head = head
+        state.head = consume head
         state.ingress = consume ingress
         state.reply = .awaited
     }

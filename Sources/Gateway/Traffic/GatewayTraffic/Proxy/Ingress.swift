@@ -109,11 +109,8 @@ struct Ingress: ~Copyable {
             guard try roster.member(named: name).isAddressable else { throw .proxyNotAlive(name) }
             return send(to: name)
         case .service(let route):
-            let resolved: ServiceRoute.Resolved =
-                try route.resolve(in: roster, needsAllMembers: key?.needsAllMembers == true)
-            attempt = proxy.traffic.begin(on: route, among: resolved.candidates, key: key)
-            guard let member = attempt?.member else { throw .noHealthyInstance(resolved.service) }
-            return send(to: member)
+            attempt = try proxy.traffic.begin(on: route, key: key)
+            return send(to: attempt?.member ?? "")
         }
     }
 

@@ -88,22 +88,22 @@ package final class RequestMonitor: NodeFeature {
     func count(_ outcome: borrowing RequestOutcome) {
         guard let service = outcome.service else { return }
         let now: Instant = MonotonicClock.now
-        let failure: RequestFailure? = outcome.failure
-        let status: Int = outcome.status ?? 0
-        let responded: Instant? = outcome.response?.at
-        func result(since start: Instant) -> RequestResult {
-            let wait: Int64? = responded.map { $0.nanoseconds - start.nanoseconds }
-            return RequestResult(status: status, failure: failure, nanoseconds: wait)
+        var result = RequestResult(status: outcome.status ?? 0, failure: outcome.failure)
+        let response = outcome.response
+        if let response {
+            result.setWait(nanoseconds: response.at.nanoseconds - outcome.start.nanoseconds)
         }
-        let whole: RequestResult = result(since: outcome.start)
-        add(whole, to: service, at: now)
-        outcome.site?.tally.withLock { _ = $0.add(whole, at: now) }
-        if let failure {
+        add(result, to: service, at: now)
+        outcome.site?.tally.withLock { _ = $0.add(result, at: now) }
+        if let failure = result.failure {
             remember(failure, at: (outcome.instance ?? service).key, for: outcome.site?.key)
         }
         guard let instance = outcome.instance else { return }
         // The time that another instance has wasted does not count against this one.
-        add(result(since: outcome.response?.attempt ?? outcome.start), to: instance, at: now)
+        if let response, let start = response.attempt {
+            result.setWait(nanoseconds: response.at.nanoseconds - start.nanoseconds)
+        }
+        add(result, to: instance, at: now)
     }
 
     private func add(_ result: RequestResult, to series: TrafficSeries, at now: Instant) {

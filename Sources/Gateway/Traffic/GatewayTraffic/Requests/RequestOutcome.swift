@@ -112,8 +112,11 @@ extension RequestOutcome {
 extension Head {
     /// Whether the response has no end of its own.
     var isStream: Bool {
-        status == .switchingProtocols
-            || length == .chunked
-                && fields[.contentType]?.lowercased().hasPrefix("text/event-stream") == true
+        if case .chunked = length,
+            fields[.contentType]?.lowercased().hasPrefix("text/event-stream") == true
+        {
+            return true
+        }
+        return status.code == 101
     }
 }

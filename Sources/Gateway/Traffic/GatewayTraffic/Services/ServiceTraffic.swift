@@ -58,7 +58,15 @@ package final class ServiceTraffic: Sendable {
 
     // MARK: Requests
 
-    /// Chooses the instance for a new request, and watches it; `nil` without a healthy one.
+    /// Chooses the instance for a new request, and watches it; throws why there is none.
+    func begin(on route: ServiceRoute, key: Affinity?) throws(Problem) -> ServiceRoute.Attempt {
+        let resolved: ServiceRoute.Resolved =
+            try route.resolve(in: roster, needsAllMembers: key?.needsAllMembers == true)
+        if let attempt = begin(on: route, among: resolved.candidates, key: key) { return attempt }
+        throw .noHealthyInstance(resolved.service)
+    }
+
+    /// Chooses among the given instances; `nil` without a healthy one.
     func begin(on route: ServiceRoute, among all: Candidates, key: Affinity?)
         -> ServiceRoute.Attempt?
     {

@@ -35,9 +35,9 @@ package struct RequestFailure: Equatable, Sendable {
 /// How a request, a forwarded connection or one attempt has ended.
 package struct RequestResult: Sendable {
     let status: Int
-    let failure: RequestFailure?
-    let bucket: Int?
-    let seconds: Double
+    package let failure: RequestFailure?
+    private(set) var bucket: Int?
+    private(set) var seconds: Double = 0
 
     /// - Parameters:
     ///   - status: 0 without an HTTP response.
@@ -46,8 +46,12 @@ package struct RequestResult: Sendable {
     package init(status: Int, failure: RequestFailure? = nil, nanoseconds: Int64? = nil) {
         self.status = status
         self.failure = failure
-        bucket = nanoseconds.map(ResponseTimes.bucket)
-        seconds = Double(nanoseconds ?? 0) / 1e9
+        if let nanoseconds { setWait(nanoseconds: nanoseconds) }
+    }
+
+    package mutating func setWait(nanoseconds: Int64) {
+        bucket = ResponseTimes.bucket(ofNanoseconds: nanoseconds)
+        seconds = Double(nanoseconds) / 1e9
     }
 }
 
