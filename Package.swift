@@ -189,7 +189,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         ),
     ],
     "Gateway/Health": [
-        module("Findings", "GatewayAPI", "Messaging", "TextForms"),
+        module("Findings", "GatewayAPI", "Messaging", "TextForms", "Wire"),
         .target(
             name: "GatewayHealth",
             dependencies: [

@@ -40,6 +40,12 @@ package struct NameMap<Value: Sendable>: Sendable {
     }
 
     @inlinable
+    package func first(where isWanted: (Value) -> Bool) -> Value? {
+        for page in pages { for entry in page where isWanted(entry.value) { return entry.value } }
+        return nil
+    }
+
+    @inlinable
     package subscript(name: MemberName) -> Value? {
         get {
             guard !isEmpty, case (let page, let index, true) = place(of: name) else { return nil }

@@ -23,7 +23,7 @@ import Testing
         from viewpoint: FindingCode.Viewpoint = .inside
     ) -> ClusterFacts {
         var facts = ClusterFacts(from: viewpoint)
-        facts.members = .known(members)
+        facts.members = .known(MemberIndex(members))
         facts.time = seconds * 1_000
         return facts
     }
@@ -266,7 +266,7 @@ import Testing
         inside.unlistedLeaves = ["c"]
         #expect(open(inside) == ["unknown redundancy -"])
         #expect(open(facts(group + [MemberFacts("c", at: "", .left, since: 0)])) == open(inside))
-        inside.members = .known(group + [member("d", .alive, ["expect": "3"])])
+        inside.members = .known(MemberIndex(group + [member("d", .alive, ["expect": "3"])]))
         #expect(open(inside) == [])
     }
 }

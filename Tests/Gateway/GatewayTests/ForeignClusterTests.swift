@@ -40,7 +40,7 @@ import Testing
 
     private func failed(in history: MemberHistory, _ table: [Member] = []) -> [String] {
         var facts = ClusterFacts(from: .inside)
-        facts.members = .known(history.roster(.of(table)).facts())
+        facts.members = .known(RosterFacts().members(of: history.roster(.of(table))))
         return Assessment(facts).findings.filter { $0.kind == .memberFailed }.compactMap(\.member)
     }
 

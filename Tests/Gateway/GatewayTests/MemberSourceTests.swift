@@ -75,12 +75,19 @@ import Testing
     }
 
     @Test func `a cluster forms while members keep coming, and not when one node restarts`() {
-        let atOnce = [Int64](repeating: 0, count: 500)
-        let later = (1...33).map { Int64(2_000 + $0) }
-        #expect(!OwnFindings.isForming(arrivals: atOnce, at: 5_000))
-        #expect(OwnFindings.isForming(arrivals: atOnce + later, at: 5_000))
-        #expect(!OwnFindings.isForming(arrivals: atOnce + later.dropLast(), at: 5_000))
-        #expect(!OwnFindings.isForming(arrivals: atOnce + later, at: 63_000))
+        func roster(later: Int) -> MemberSnapshot {
+            let times = [Int64](repeating: 0, count: 500) + (0..<later).map { Int64(2_000 + $0) }
+            return .of(
+                times.enumerated().map { number, time in
+                    Member("m\(number)", .alive, since: time)
+                }
+            )
+        }
+        let watch = FormingWatch()
+        #expect(!watch.isForming(roster(later: 0), at: 5_000))
+        #expect(!watch.isForming(roster(later: 32), at: 5_000))
+        #expect(watch.isForming(roster(later: 33), at: 5_000))
+        #expect(!watch.isForming(roster(later: 33), at: 63_000))
     }
 
     @Test func `it serves the members and their changes, and no route that acts`() async throws {

@@ -212,7 +212,13 @@ extension Member.Versions {
 }
 
 extension Member {
-    init(_ name: String, _ state: State = .alive, meta: String = "", port: Int = 7_947) {
+    init(
+        _ name: String,
+        _ state: State = .alive,
+        meta: String = "",
+        port: Int = 7_947,
+        since: Int64 = 1_795_341_600_000
+    ) {
         self.init(
             name: name,
             address: "127.0.0.1:\(port)",
@@ -221,7 +227,7 @@ extension Member {
             metadata: Array(meta.utf8),
             protocolVersions: .gossip,
             delegateVersions: .none,
-            sinceUnixMilliseconds: 1_795_341_600_000
+            sinceUnixMilliseconds: since
         )
     }
 }

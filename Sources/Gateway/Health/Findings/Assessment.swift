@@ -23,7 +23,7 @@ package struct Assessment: Sendable {
 
     package init(_ facts: ClusterFacts) {
         findings = facts.measured
-        let members: [MemberFacts]? = facts.members.known ?? facts.surveyed
+        let members: MemberIndex? = facts.members.known ?? facts.surveyed
         unseen =
             facts.unseen + (facts.gateways?.unseen ?? []) + facts.missingRecords.unseen
             + (facts.viewpoint == .outside ? members?.unseenWork ?? [] : [])
@@ -32,7 +32,7 @@ package struct Assessment: Sendable {
         let holders: [String] = facts.queues.known?.absent ?? []
         isMissingMember =
             !holders.isEmpty
-            || members?.contains { [spare] in
+            || members?.notable.contains { [spare] in
                 $0.state == .dead || $0.state == .left && $0.isStopped && !spare.contains($0.name)
             } == true
         find(
@@ -73,7 +73,8 @@ package struct Assessment: Sendable {
         let own = Set<String>(observed.filter { $0.members.contains(name) }.map(\.seen))
         recovering = open.filter { $0.kind == .recovering && own.contains($0.seen) }.map(\.seen)
         // The tables forget a death, so one member's tag keeps `inspect` from saying "well".
-        if let members = facts.members.known, members.contains(where: { $0.state == .dead }),
+        if let members = facts.members.known,
+            members.notable.contains(where: { $0.state == .dead }),
             members.first(where: { $0.isServing && $0.tags.sharesFindings })?.name == name
         {
             recovering.append(members.promise.seen)
@@ -134,9 +135,9 @@ package struct Assessment: Sendable {
     }
 
     /// Applies the rules that need the list of members.
-    private mutating func judge(_ members: [MemberFacts], in facts: ClusterFacts) {
+    private mutating func judge(_ members: MemberIndex, in facts: ClusterFacts) {
         if let routes = value(of: facts.routes) {
-            let alive = Set<String>(members.filter { $0.state == .alive }.map(\.name))
+            let alive = Set<String>(routes.routes.keys.filter(members.isAlive))
             let rules = RouteRules(facts: routes, alive: alive)
             findings.removeAll(where: rules.isRefuted)
             findings += rules.findings(beside: findings)

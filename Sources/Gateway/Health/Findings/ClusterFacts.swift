@@ -5,9 +5,9 @@ package import GatewayAPI
 /// What `status`, `doctor`, `inspect` or the observer has collected, for an `Assessment`.
 package struct ClusterFacts: Sendable {
     /// The members, former ones included.
-    package var members: Collected<[MemberFacts]> = .notAsked
+    package var members: Collected<MemberIndex> = .notAsked
     /// The members in the tables of a survey, whose findings are in `measured`.
-    package var surveyed: [MemberFacts]?
+    package var surveyed: MemberIndex?
     package var gateways: GatewayFacts?
     package var services: Collected<[ServiceFacts]> = .notAsked
     /// The members that have left, and that `members` lacks because only their names are known.
@@ -63,8 +63,8 @@ package struct MemberFacts: Sendable {
 
     package let name: String
     /// The gossip address: `ip:port`; empty if only the name is known.
-    let address: String
-    let state: State
+    package let address: String
+    package let state: State
     /// When the state began, in milliseconds since 1970.
     let since: Int64
     package var tags = MemberTags()

@@ -5,7 +5,7 @@ import TextForms
 
 /// Judges the list of members, and the signs of nodes that it lacks.
 struct MemberRules: Sendable {
-    let members: [MemberFacts]
+    let members: MemberIndex
     /// False for `inspect`, which knows no times, and has no list from which to remove a member.
     var hasList: Bool = true
 
@@ -33,7 +33,7 @@ struct MemberRules: Sendable {
             findings.filter { !$0.isNote && Self.explanations.contains($0.kind) }
                 .flatMap { ($0.members ?? []) + [$0.member].compactMap(\.self) }
         )
-        let absent: [MemberFacts] = members.filter { !named.contains($0.name) }
+        let absent: [MemberFacts] = members.notable.filter { !named.contains($0.name) }
         let dead: [MemberFacts] = absent.filter { $0.state == .dead }
         let cluster: MemberProgram? = dead.isEmpty ? nil : agentProgram
         return firstFindings(of: dead) { failure(of: $0, among: cluster) }
@@ -49,7 +49,7 @@ struct MemberRules: Sendable {
 
     /// The program of the cluster's agents; `nil` without any.
     private var agentProgram: MemberProgram? {
-        members.lazy.filter { $0.state == .alive }.map { $0.program() }.first { $0.command != nil }
+        members.first { $0.state == .alive && $0.program().command != nil }?.program()
     }
 
     private func failure(of member: MemberFacts, among agents: MemberProgram?) -> FindingBody {
@@ -75,14 +75,11 @@ struct MemberRules: Sendable {
 
     /// Replaces pingd's flags and commands in the advice about members of other programs.
     private func fittingAdvice(in findings: [FindingBody]) -> [FindingBody] {
-        guard !findings.isEmpty else { return [] }
-        let byName = Dictionary(members.map { ($0.name, $0) }) { first, _ in first }
-        let living = Set<String>(members.lazy.filter { $0.state == .alive }.map(\.address))
-        return findings.map { finding in
+        findings.map { finding in
             // The advice about a member with a successor comes from `namingSuccessors`.
             guard let kind = finding.kind, let name = finding.member ?? finding.members?.first,
-                let member = byName[name],
-                member.state != .dead || !living.contains(member.address),
+                let member = members[name],
+                member.state != .dead || members.alive(at: member.address).isEmpty,
                 let advice = member.program().advice(for: kind, of: member)
             else { return finding }
             var finding = finding
@@ -97,17 +94,14 @@ struct MemberRules: Sendable {
     func namingSuccessors(in findings: [FindingBody], outbox: [StorageFacts.Recipient])
         -> [FindingBody]
     {
-        let dead = members.filter { $0.state == .dead }
-        guard !dead.isEmpty else { return findings }
-        let living = Dictionary(grouping: members.filter { $0.state == .alive }, by: \.address)
-        let addresses = Dictionary(dead.map { ($0.name, $0.address) }) { first, _ in first }
-        return findings.map { finding in
-            guard let name = finding.member, let address = addresses[name],
-                let there = living[address], there.count == 1
+        findings.map { finding in
+            guard let name = finding.member, let dead = members[name], dead.state == .dead,
+                case let there = members.alive(at: dead.address), there.count == 1
             else { return finding }
             let successor = there[0].name
             var finding = finding
-            finding.summary = "\(name) is dead, and \(successor) has its address \(address) now."
+            finding.summary =
+                "\(name) is dead, and \(successor) has its address \(dead.address) now."
             let naming: String =
                 there[0].program() == .pingd ? ShellWord.option("--name", name) : "its former name"
             finding.advice =
@@ -125,7 +119,8 @@ struct MemberRules: Sendable {
     /// Names the join addresses that have never answered, unless a member is or was there.
     func gaps(in joins: [String: String]) -> [String] {
         guard !joins.isEmpty else { return [] }
-        let silent: [String] = Set(joins.keys).subtracting(members.map(\.address)).sorted()
+        let silent: [String] = Set(joins.keys.filter { members.alive(at: $0).isEmpty })
+            .subtracting(members.notable.map(\.address)).sorted()
         guard let first = silent.first, let reason = joins[first] else { return [] }
         return [
             "No member has ever answered at \(silent.inWords) of --join, so a part of the cluster "
@@ -146,9 +141,11 @@ struct MemberRules: Sendable {
                 witnesses[name, default: []].insert(witness)
             }
         }
-        let away: [MemberFacts] = members.filter { $0.state == .left && witnesses[$0.name] != nil }
+        let away: [MemberFacts] = members.notable.filter {
+            $0.state == .left && witnesses[$0.name] != nil
+        }
         guard !away.isEmpty else { return ([], []) }
-        let hosts: [String: [MemberFacts]] = Dictionary(grouping: members, by: \.host)
+        let hosts: [String: [MemberFacts]] = Dictionary(grouping: members.all, by: \.host)
         let labelled = Set<String>(returns.values.flatMap(\.otherLabel))
         let findings: [FindingBody] = firstFindings(of: away.filter { hosts[$0.host]?.count == 1 })
         {
@@ -171,18 +168,16 @@ struct MemberRules: Sendable {
     }
 }
 
-extension [MemberFacts] {
+extension MemberIndex {
     /// The dead members of other programs whose address a living one of that kind has now.
     ///
     /// Alertmanager and dskit draw a name at each start, so the old name would stay dead for days.
     /// Serf's agents list a failed member by themselves, so it is not hidden here.
     package var replaced: Set<String> {
-        let dead: [MemberFacts] = filter { $0.state == .dead && !$0.address.isEmpty }
-        guard !dead.isEmpty else { return [] }
-        let living = Dictionary(grouping: filter { $0.state == .alive }, by: \.address)
+        let dead: [MemberFacts] = notable.filter { $0.state == .dead && !$0.address.isEmpty }
         return Set(
             dead.filter { old in
-                living[old.address]?.contains { $0.program() == .other } == true
+                alive(at: old.address).contains { $0.program() == .other }
                     && old.program() == .other
             }.map(\.name)
         )

@@ -45,6 +45,8 @@ package struct NodeFacts: Sendable {
     package var delayedAlertmanagers: Int = 0
     /// Whether the roster is complete.
     package var knowsMembers: Bool = true
+    /// Whether many members have just joined, which loads every node.
+    package var isForming: Bool = false
     /// How old these facts are, if the node was too slow to renew them.
     package var age: Duration?
     /// The bound or the announced address, if the machine does not have it any more.
@@ -72,6 +74,8 @@ package struct NodeFacts: Sendable {
     package var period: Duration = .zero
     /// The growth in the last two to four minutes; `nil` if the node is younger.
     package var latest: Counts?
+    /// The growth since the cluster has formed, if that was within `period`.
+    package var sinceForming: Counts?
     /// How long the certificate of the API is still valid; `nil` unless its renewal is overdue.
     package var certificateTime: Duration?
     package var certificates = CertificateFacts()

@@ -203,18 +203,21 @@ enum NodeRules {
         if pauses > 1 {
             evidence.append("It was paused for a second or more, \(pauses) times \(time).")
         }
-        if node.healthScore >= poorHealth, !node.hasSilentMembers {
-            evidence.append("Its health score is \(node.healthScore); 0 is healthy.")
-        }
+        let isSick: Bool = node.healthScore >= poorHealth && !node.hasSilentMembers
+        if isSick { evidence.append("Its health score is \(node.healthScore); 0 is healthy.") }
         guard !evidence.isEmpty else { return [] }
+        let isOver: Bool = !isSick && node.sinceForming.map { $0.pauses <= 1 } == true
         if refutations > 1 {
             evidence.append("Other members suspected it wrongly \(refutations) times \(time).")
         }
         return [
             FindingBody(
                 .selfImpaired,
+                as: isOver ? .note : nil,
                 of: node.name,
-                "\(node.name) answers late, so it may declare living members dead.",
+                isOver
+                    ? "\(node.name) answered late while its cluster formed."
+                    : "\(node.name) answers late, so it may declare living members dead.",
                 advice: "Check the CPU time, the memory and the network of its machine.",
                 evidence: evidence
             )
@@ -229,6 +232,7 @@ enum NodeRules {
             findings.append(
                 FindingBody(
                     .packetsLost,
+                    as: node.sinceForming?.packetsOverrun == 0 ? .note : nil,
                     of: node.name,
                     "\(node.name) lost \(lost) packets \(time), because it read them too late.",
                     advice: "Give its machine more CPU time, or raise net.core.rmem_max."

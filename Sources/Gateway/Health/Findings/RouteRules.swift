@@ -30,7 +30,7 @@ struct RouteRules: Sendable {
     private static let shownDetours: Int = 8
 
     let facts: RouteFacts
-    /// The names of the members that are alive.
+    /// The members of `facts.routes` that are alive.
     let alive: Set<String>
 
     /// Whether a lane's route shows that a finding about a living member blames the wrong thing.

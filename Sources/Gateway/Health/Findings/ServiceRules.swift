@@ -42,28 +42,31 @@ package struct ServiceFacts: Sendable {
     }
 
     let name: String
-    package let instances: [Instance]
+    let instances: [Instance]
+    /// The instances that are not simply healthy.
+    package let notable: [Instance]
+    /// Sorted, and each name once.
+    let healthyMembers: [String]
     /// Whether a record that has not arrived may have a healthy instance.
     package var mayHaveMore: Bool = false
 
     package init(_ name: String, _ instances: [Instance]) {
         self.name = name
         self.instances = instances
-    }
-
-    var healthyMembers: [String] {
-        Set(instances.filter { $0.health == .healthy }.map(\.member)).sorted()
+        notable = instances.filter { $0.health != .healthy || $0.isRedirected || $0.isOutdated }
+        // The instances come nearly sorted, which the sort finds in one pass.
+        healthyMembers = instances.filter { $0.health == .healthy }.map(\.member).sorted()
+            .reduce(into: []) { names, name in if names.last != name { names.append(name) } }
     }
 
     /// `nil` for a service whose members are all retired.
     fileprivate func promise(stopped: Set<String>) -> PromiseCheck? {
-        let wanted: [Instance] = instances.filter {
+        let wanted: [Instance] = notable.filter {
             $0.health != .left || stopped.contains($0.member)
         }
-        guard !wanted.isEmpty else { return nil }
         let healthy: [String] = healthyMembers
-        let starting: String? = wanted.first { $0.isStarting && !healthy.contains($0.member) }?
-            .member
+        guard !wanted.isEmpty || !healthy.isEmpty else { return nil }
+        let starting: String? = wanted.first { $0.isStarting && $0.member != healthy.first }?.member
         let (observation, seen): (PromiseCheck.Observation, String) =
             if healthy.isEmpty, mayHaveMore || wanted.contains(where: { $0.health == .unknown }) {
                 (.unknown, "No instance of the service \(name) is known to be healthy.")
@@ -79,13 +82,13 @@ package struct ServiceFacts: Sendable {
                 (.holds, "\(name) is healthy at \(healthy.inWords).")
             }
         return PromiseCheck(.service, name, observation, seen)
-            .depending(on: observation == .holds ? [] : wanted.map(\.member))
+            .depending(on: observation == .holds ? [] : wanted.map(\.member) + healthy)
     }
 }
 
 extension [ServiceFacts] {
-    func promises(among members: [MemberFacts]) -> [PromiseCheck] {
-        let stopped = Set<String>(members.filter(\.isStopped).map(\.name))
+    func promises(among members: MemberIndex) -> [PromiseCheck] {
+        let stopped = Set<String>(members.notable.filter(\.isStopped).map(\.name))
         return compactMap { $0.promise(stopped: stopped) }
     }
 }
@@ -106,7 +109,7 @@ struct ServiceRules: Sendable {
     var findings: [FindingBody] {
         var all: [FindingBody] = []
         for service in services {
-            let isUp: Bool = service.instances.contains { $0.health == .healthy }
+            let isUp: Bool = !service.healthyMembers.isEmpty
             for case var finding? in [
                 isUp ? failures(service) : outage(service), redirects(service), changes(service),
             ] {
@@ -118,7 +121,7 @@ struct ServiceRules: Sendable {
     }
 
     private func failures(_ service: ServiceFacts) -> FindingBody? {
-        let failing: [ServiceFacts.Instance] = service.instances.filter {
+        let failing: [ServiceFacts.Instance] = service.notable.filter {
             $0.health == .failing && !starved.contains($0.member)
         }
         guard !failing.isEmpty else { return nil }
@@ -132,7 +135,7 @@ struct ServiceRules: Sendable {
     }
 
     private func changes(_ service: ServiceFacts) -> FindingBody? {
-        let outdated: [String] = service.instances.filter { $0.health == .healthy && $0.isOutdated }
+        let outdated: [String] = service.notable.filter { $0.health == .healthy && $0.isOutdated }
             .map(\.label)
         guard !outdated.isEmpty else { return nil }
         return FindingBody(
@@ -145,7 +148,7 @@ struct ServiceRules: Sendable {
     }
 
     private func redirects(_ service: ServiceFacts) -> FindingBody? {
-        let redirected: [ServiceFacts.Instance] = service.instances.filter {
+        let redirected: [ServiceFacts.Instance] = service.notable.filter {
             $0.health == .healthy && $0.isRedirected
         }
         guard !redirected.isEmpty else { return nil }

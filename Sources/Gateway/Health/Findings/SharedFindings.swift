@@ -27,7 +27,7 @@ package struct SharedFindings: Equatable, Sendable {
         _ all: [FindingBody],
         recovering: [String] = [],
         of node: NodeFacts,
-        alive: Set<String>,
+        isAlive: (String) -> Bool,
         at now: Int64
     ) {
         let shared = all.filter { finding in
@@ -35,7 +35,7 @@ package struct SharedFindings: Equatable, Sendable {
             let others = finding.allMembers.filter { $0 != node.name }
             guard !others.isEmpty, finding.kind?.isOfAbsentMember != true else { return true }
             let start = finding.since.flatMap(Timestamp.unixMilliseconds(rfc3339:)) ?? now
-            return finding.kind != .instanceFlapping && alive.isSuperset(of: others)
+            return finding.kind != .instanceFlapping && others.allSatisfy(isAlive)
                 && now - start >= Self.linkTime
         }
         findings = Array(shared.prefix(Self.findingLimit))

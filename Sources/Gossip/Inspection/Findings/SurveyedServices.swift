@@ -9,7 +9,7 @@ import Wire
 /// Turns the tags of members, and the services in them, into facts.
 extension ClusterSurvey {
     /// A table does not say since when a member has its state, so that counts from now.
-    var memberFacts: [MemberFacts] {
+    var memberFacts: MemberIndex {
         let now: Int64 = latest
         let all: [MemberFacts] = members.map { entry in
             let member: ListedMember = entry.member
@@ -30,8 +30,9 @@ extension ClusterSurvey {
             facts.evidence = ["It is \(state) for \(names(of: witnesses))."]
             return facts
         }
-        let replaced: Set<String> = all.replaced
-        return all.filter { !replaced.contains($0.name) }
+        var index = MemberIndex(all)
+        for name in index.replaced { index[name] = nil }
+        return index
     }
 
     var services: Collected<[ServiceFacts]> {

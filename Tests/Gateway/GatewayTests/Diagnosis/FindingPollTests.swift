@@ -129,7 +129,12 @@ import Testing
             FindingBody(.jobsDead, about: "orders", "", advice: ""),
             FindingBody(.reloadFailed, of: "a", "", advice: ""),
         ]
-        let shared = SharedFindings(all, of: NodeFacts(name: "a"), alive: ["a", "b"], at: now)
+        let shared = SharedFindings(
+            all,
+            of: NodeFacts(name: "a"),
+            isAlive: ["a", "b"].contains,
+            at: now
+        )
         #expect(shared.findings.map(\.code) == ["udp-blocked", "jobs-dead", "reload-failed"])
     }
 

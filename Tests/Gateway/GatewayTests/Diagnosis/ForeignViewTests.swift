@@ -59,6 +59,7 @@ import Wire
         let examined = SelfCheck.Result(
             report: try #require(statistics),
             roster: roster,
+            members: RosterFacts().members(of: roster),
             troubles: [],
             node: NodeFacts(name: "asker"),
             isReady: true

@@ -186,6 +186,22 @@ import Testing
         }
     }
 
+    @Test func `pauses and lost packets of a cluster's start are notes, until more come`() {
+        let recent = RecentCounts(start: .origin)
+        func severities(_ count: UInt64, after seconds: Int, isForming: Bool) -> [String] {
+            var node = Figures()
+            node.growth = recent.growth(
+                to: [CountName.pauses.text: count, CountName.packetsOverrun.text: count],
+                at: .origin + .seconds(seconds),
+                isForming: isForming
+            )
+            return node.findings.map(\.severity)
+        }
+        #expect(severities(9, after: 60, isForming: true) == ["warning", "warning"])
+        #expect(severities(9, after: 90, isForming: false) == ["note", "note"])
+        #expect(severities(11, after: 120, isForming: false) == ["warning", "warning"])
+    }
+
     @Test func `a node that has not joined says why, for each address`() {
         var statistics = Figures()
         statistics.uptime = .seconds(3)

@@ -28,6 +28,7 @@ final class VerdictHost {
     private(set) var history = MemberHistory()
 
     private let clock: HandClock
+    private let rosterFacts = RosterFacts()
     private let factory: TargetFactory
     private let address = "http://\(TestPort.address())"
     private var lists = SiteLists()
@@ -146,7 +147,8 @@ final class VerdictHost {
         let table = MemberSnapshot(version: 1, localName: name, members: living)
         history.removeMembers(returnedIn: table)
         _ = history.changeCount
-        return RosterSnapshot(table, history.formerMembers, version: 1, isComplete: true)
+        var merger = RosterMerger()
+        return merger.merge(table, history.formerMembers, changes: 0, version: 1, isComplete: true)
     }
 
     /// Does what `RosterInquiry` does.
@@ -166,10 +168,12 @@ final class VerdictHost {
         let roster = roster(among: hosts)
         var facts = ClusterFacts(from: .inside)
         facts.time = clock.reading.wall
-        facts.members = .known(
-            roster.snapshot.facts(ownLosses: table.losses.facts)
+        var members = rosterFacts.members(of: roster.snapshot)
+        members[name]?.tags.lostServices = table.losses.facts
+        facts.members = .known(members)
+        facts.services = rosterFacts.services(
+            of: ServiceCatalog(roster, RecordStore().contents, after: nil)
         )
-        facts.services = ServiceCatalog(roster, RecordStore().contents, after: nil).facts
         facts.gateways = gateways(in: roster.snapshot, among: hosts)
         var (node, shop) = (NodeFacts(name: name), ServiceExpectation("shop"))
         shop.lostInstance = table.losses.crashed.values.first?.text

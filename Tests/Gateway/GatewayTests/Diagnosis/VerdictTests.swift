@@ -184,7 +184,7 @@ private final class VerdictCluster {
             SharedFindings(
                 Assessment(facts).findings,
                 of: .init(name: name),
-                alive: alive,
+                isAlive: alive.contains,
                 at: facts.time
             )
             .attributed(to: name, at: facts.time)

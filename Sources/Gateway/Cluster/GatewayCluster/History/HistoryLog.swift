@@ -13,12 +13,15 @@ struct HistoryLog: Sendable {
     static let limit = 10_000
     /// Bytes of all entries; above it the oldest go.
     static let byteLimit = 16 << 20
+    private static let conflictLimit = 100
 
     private var queue = BoundedQueue<HistoryEntry>(countLimit: limit, byteLimit: byteLimit)
     /// The number of the newest entry; `floor` if no entry was ever appended.
     private(set) var last: UInt64
     /// The number of the next entry.
     private(set) var next: UInt64
+    /// The newest entries about claimed names, which each self-check reads.
+    private(set) var conflicts: Deque<HistoryEntry> = []
 
     var entries: Deque<HistoryEntry> { queue.elements }
 
@@ -34,6 +37,9 @@ struct HistoryLog: Sendable {
         queue.append(entry)
         last = entry.number
         next = entry.number + 1
+        guard entry.type == .nameConflict else { return }
+        conflicts.append(entry)
+        if conflicts.count > Self.conflictLimit { conflicts.removeFirst() }
     }
 }
 

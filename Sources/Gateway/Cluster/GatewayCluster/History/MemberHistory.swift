@@ -272,11 +272,14 @@ package final class MemberHistory: Sendable {
         }
     }
 
-    /// The same entries as they were written.
+    /// The newest entries about a member without decoding their JSON, the newest first.
     func newest(of name: String, limit: Int) -> [HistoryEntry] {
         let filter = HistoryFilter(member: name, limit: limit)
         return filter.select(from: state.withLock { $0.log.entries }).reversed()
     }
+
+    /// The newest entries about names that another node has claimed, the oldest first.
+    package var conflicts: [HistoryEntry] { Array(state.withLock(\.log.conflicts)) }
 
     /// The time of day by which entries are dated, in milliseconds since 1970.
     var now: Int64 { clock().wall }

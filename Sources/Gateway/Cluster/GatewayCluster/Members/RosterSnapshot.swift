@@ -19,17 +19,6 @@ package struct RosterSnapshot: Sendable {
     fileprivate init(_ snapshot: MemberSnapshot, causes: [String: String], isComplete: Bool) {
         (self.snapshot, self.causes, self.isComplete) = (snapshot, causes, isComplete)
     }
-
-    /// Merges the node's table with the former members.
-    init(
-        _ table: MemberSnapshot,
-        _ former: [String: FormerMembers.Entry],
-        version: UInt64,
-        isComplete: Bool
-    ) {
-        var merger = RosterMerger()
-        self = merger.merge(table, former, changes: 0, version: version, isComplete: isComplete)
-    }
 }
 
 /// Merges the node's table with the former members, and looks only at what differs from last time.
@@ -95,6 +84,10 @@ extension MemberSnapshot {
     /// The names of the other members that are alive or suspect.
     package var otherLiveMembers: [String] {
         members.filter { $0.isPresent && !isLocal($0) }.map(\.name)
+    }
+
+    package var hasOtherLiveMembers: Bool {
+        byName.first { $0.isPresent && !isLocal($0) } != nil
     }
 
     /// The names of the members that died or left, and whose address another member has taken.

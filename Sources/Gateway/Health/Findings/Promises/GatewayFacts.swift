@@ -68,15 +68,15 @@ package struct GatewayFacts: Sendable {
     }
 
     /// Names the sites that a death has left without a gateway.
-    func findings(among members: [MemberFacts]) -> [FindingBody] {
-        let dead: [MemberFacts] = members.filter { $0.state == .dead && $0.tags.isGateway }
+    func findings(among members: MemberIndex) -> [FindingBody] {
+        let dead: [MemberFacts] = members.notable.filter { $0.state == .dead && $0.tags.isGateway }
         guard !dead.isEmpty else { return [] }
-        let present = Set<String>(members.filter { !$0.isAbsent }.map(\.name))
+        func isPresent(_ name: String) -> Bool { members[name]?.isAbsent == false }
         // A gateway whose sites are not known may serve any of them.
-        guard present.isDisjoint(with: unlisted) else { return [] }
+        guard !unlisted.contains(where: isPresent) else { return [] }
         let lost: [(host: String, dead: [MemberFacts])] = sites.compactMap { host, site in
             let own: [MemberFacts] = dead.filter { site.gateways.contains($0.name) }
-            return own.isEmpty || !present.isDisjoint(with: site.gateways) ? nil : (host, own)
+            return own.isEmpty || site.gateways.contains(where: isPresent) ? nil : (host, own)
         }
         return firstFindings(of: lost.sorted { $0.host < $1.host }) { host, dead in
             let names: [String] = dead.map(\.name)
@@ -92,8 +92,8 @@ package struct GatewayFacts: Sendable {
         }
     }
 
-    func promises(among members: [MemberFacts]) -> [PromiseCheck] {
-        let failing = Set<String>(members.filter(\.isFailing).map(\.name))
+    func promises(among members: MemberIndex) -> [PromiseCheck] {
+        let failing = Set<String>(members.notable.filter(\.isFailing).map(\.name))
         var all: [PromiseCheck] = sites.sorted { $0.key < $1.key }.compactMap { host, site in
             guard isClusterWide || site.gateways.contains(where: { reports[$0] != nil }) else {
                 return nil

@@ -102,20 +102,20 @@ extension MemberFacts {
     var isFailing: Bool { state == .dead || state == .suspect }
 }
 
-extension [MemberFacts] {
+extension MemberIndex {
     var promise: PromiseCheck {
-        let failing: [String] = filter(\.isFailing).map(\.name)
+        let failing: [String] = notable.filter(\.isFailing).map(\.name)
         guard failing.isEmpty else {
             let verb: String = failing.count == 1 ? "does" : "do"
             return PromiseCheck(.members, nil, .fails, "\(failing.inWords) \(verb) not answer.")
         }
-        let alive: String = counted(count { $0.state == .alive }, "member is", "members are")
+        let alive: String = counted(aliveCount, "member is", "members are")
         return PromiseCheck(.members, nil, .holds, "\(alive) alive, and none has failed.")
     }
 
     /// What a look from outside cannot check, a sentence at most.
     var unseenWork: [String] {
-        guard contains(where: { $0.tags.isGateway || $0.tags.hasDisk }) else { return [] }
+        guard first(where: { $0.tags.isGateway || $0.tags.hasDisk }) != nil else { return [] }
         return ["Sites and queues, beyond what the members' tags say; pingctl status checks them."]
     }
 
@@ -123,8 +123,10 @@ extension [MemberFacts] {
     ///
     /// Without these, a look from outside would be "well" while `status` is not.
     var announcedTroubles: [String] {
-        let troubled: [String] = filter { $0.state == .alive && $0.tags.hasFindings }.map(\.name)
-        let stopped: [String] = filter { $0.tags.hasStoppedJobs }.map(\.name)
+        let troubled: [String] = notable.filter { $0.state == .alive && $0.tags.hasFindings }.map(
+            \.name
+        )
+        let stopped: [String] = notable.filter { $0.tags.hasStoppedJobs }.map(\.name)
         let advice: String = "pingctl status at a member says more."
         return [
             troubled.isEmpty

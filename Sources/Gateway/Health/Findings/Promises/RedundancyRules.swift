@@ -13,10 +13,10 @@ struct RedundancyRules {
     private(set) var promises: [PromiseCheck] = []
     private(set) var findings: [FindingBody] = []
 
-    private let members: [MemberFacts]
+    private let members: MemberIndex
+    private let notable: [MemberFacts]
     /// The names of the members that have left, and whose tags are not known.
     private let untagged: [String]
-    private let serving: Set<String>
     /// The members that have stopped or died.
     private let absent: [String: MemberFacts]
     /// Milliseconds since 1970.
@@ -33,20 +33,20 @@ struct RedundancyRules {
 
     init(_ facts: ClusterFacts) {
         members = facts.members.known ?? facts.surveyed ?? []
+        notable = members.notable
         now = facts.time
         untagged =
             facts.unlistedLeaves
-            + members.filter { $0.state == .left && $0.address.isEmpty }.map(\.name)
-        serving = Set(members.filter(\.isServing).map(\.name))
-        absent = Dictionary(members.filter(\.isAbsent).map { ($0.name, $0) }) { first, _ in first }
+            + notable.filter { $0.state == .left && $0.address.isEmpty }.map(\.name)
+        absent = Dictionary(notable.filter(\.isAbsent).map { ($0.name, $0) }) { first, _ in first }
         let services: [ServiceFacts] = facts.services.known ?? []
         if facts.services.known == nil { doubtful = Set(absent.keys) }
         if !absent.isEmpty {
             judgeSites(facts.gateways)
             for service in services {
-                let healthy: [String] = service.healthyMembers.filter(serving.contains)
+                guard case let left = serving(service), left.count <= 1 else { continue }
                 let wanted: [String] = service.instances.map(\.member)
-                note("the service \(service.name)", wanted: wanted, left: healthy)
+                note("the service \(service.name)", wanted: wanted, left: left)
             }
         }
         judgeGroups()
@@ -68,6 +68,16 @@ struct RedundancyRules {
         }
     }
 
+    /// Up to two members that serve with a healthy instance; two are enough for a stop.
+    private func serving(_ service: ServiceFacts) -> [String] {
+        var left: [String] = []
+        for name in service.healthyMembers where members.isServing(name) {
+            left.append(name)
+            if left.count == 2 { break }
+        }
+        return left
+    }
+
     private func isOverdue(_ since: Int64) -> Bool {
         .milliseconds(now - since) >= Self.restartTime
     }
@@ -87,13 +97,13 @@ struct RedundancyRules {
         of services: [ServiceFacts],
         from viewpoint: FindingCode.Viewpoint
     ) {
-        let losers = members.filter { !$0.tags.lostServices.isEmpty && !$0.tags.isRetired }
+        let losers = notable.filter { !$0.tags.lostServices.isEmpty && !$0.tags.isRetired }
         guard !losers.isEmpty else { return }
         let known = Dictionary(services.map { ($0.name, $0) }) { first, _ in first }
         var found: [FindingBody] = []
         for member in losers {
             for (service, loss) in member.tags.lostServices.sorted(by: { $0.key < $1.key }) {
-                let left: [String] = known[service]?.healthyMembers.filter(serving.contains) ?? []
+                let left: [String] = known[service].map(serving) ?? []
                 guard left.count <= 1, left != [member.name] else { continue }
                 if absent[member.name] != nil {
                     note("the service \(service)", wanted: [member.name], left: left)
@@ -145,41 +155,40 @@ struct RedundancyRules {
     }
 
     private mutating func judgeSites(_ gateways: GatewayFacts?) {
-        let all: [String] = members.filter(\.tags.isGateway).map(\.name)
+        let all: [String] = notable.filter(\.tags.isGateway).map(\.name)
         let unlisted: [String] = gateways?.unlisted ?? all
         // A gateway whose sites are not known may serve any of them.
-        let possible: [String] = unlisted.filter(serving.contains)
+        let possible: [String] = unlisted.filter(members.isServing)
         let unsure: [String] = unlisted.filter { absent[$0] != nil }
         if gateways != nil { doubtful.formUnion(possible.isEmpty ? unsure : all) }
         for (host, site) in (gateways?.sites ?? [:]).sorted(by: { $0.key < $1.key })
         where possible.isEmpty {
-            let left: [String] = site.gateways.filter(serving.contains)
+            let left: [String] = site.gateways.filter(members.isServing)
             note("the site \(host)", wanted: site.gateways, left: left)
         }
-        let left: [String] = all.filter(serving.contains)
+        let left: [String] = all.filter(members.isServing)
         guard left.count > 1 else { return note("each of its sites", wanted: unsure, left: left) }
         guard gateways?.isClusterWide == true else { return }
         for name in unsure { doubt(name, "its sites are not known") }
     }
 
     private mutating func judgeGroups() {
-        let groups = Dictionary(grouping: members, by: \.tags.group).map { group, all in
-            // Without a role, only the tag itself makes a member one of the group.
-            (name: group.words, members: all.filter { group.role != nil || $0.tags.hasExpectation })
-        }
-        for (name, group) in groups.sorted(by: { $0.name < $1.name }) {
+        let groups = Dictionary(grouping: notable.filter(\.isInGroup), by: \.tags.group)
+        for (key, group) in groups.sorted(by: { $0.key.words < $1.key.words }) {
             let wanted: [MemberFacts] = group.filter { !$0.tags.isRetired }
             guard let size = wanted.compactMap(\.tags.expected).max() else { continue }
-            let count: Int = group.count(where: \.isServing)
-            let words: String = "\(name) has \(count) of \(size) expected members"
+            let count: Int =
+                key.role == nil ? group.count(where: \.isServing) : members.servingCount(in: key)
+            let words: String = "\(key.words) has \(count) of \(size) expected members"
             let sentence: String = words.prefix(1).uppercased() + words.dropFirst() + "."
             let failing: [String] = group.filter(\.isFailing).map(\.name)
             let stopped: [String] = group.filter(\.isStopped).map(\.name)
             if count < size { doubtful.formUnion(failing) }
             if count < size, !stopped.isEmpty {
+                let all: [MemberFacts] = members.all.filter { $0.isInGroup && $0.tags.group == key }
                 for member in stopped {
                     losses[member, default: []].append(words)
-                    survivors[member, default: []].formUnion(group.map(\.name))
+                    survivors[member, default: []].formUnion(all.map(\.name))
                 }
             } else if count < size, !failing.isEmpty {
                 promises.append(
@@ -232,6 +241,11 @@ struct RedundancyRules {
                 + "good, \(removal.map { "remove it with \($0)" } ?? forgetting(member.name))."
         )
     }
+}
+
+extension MemberFacts {
+    /// Without a role, only the tag `expect` itself makes a member one of a group.
+    fileprivate var isInGroup: Bool { tags.group.role != nil || tags.hasExpectation }
 }
 
 extension MemberTags.Group {

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import Findings
 import GatewayAPI
 import GatewayCluster
 import LinkDiagnosis
 import Memberlist
 import Reactor
+import Wire
 
 /// Finds the members that are in trouble, as this node sees them.
 struct MemberWatch: Sendable {
@@ -13,8 +15,6 @@ struct MemberWatch: Sendable {
     private static let sentences = 8
     /// For how long a claim to a member's name counts; it is reported at most once a minute.
     private static let claimMemory: Int64 = 3 * 60_000
-    /// Names whose claims are looked up.
-    private static let claimedNames = 100
     /// For how long silence does not refute that a member's packets arrive.
     private static let oneWayMemory: Int64 = 60_000
 
@@ -37,10 +37,16 @@ struct MemberWatch: Sendable {
     }
 
     /// The members that this node knows to be in trouble, sorted by name.
-    func troubles(in roster: RosterSnapshot) -> [MemberTrouble] {
+    func troubles(in roster: RosterSnapshot, _ members: MemberIndex) -> [MemberTrouble] {
         let observations = history.troubles
         let claims = self.claims
-        return roster.snapshot.members.compactMap { member in
+        let marked = links.filter { $0.value.trouble(isAlive: true, at: instant) != nil }
+        let names: [String] =
+            members.notable.map(\.name) + observations.keys + claims.keys + marked.keys
+        let candidates = NameMap(names.compactMap(roster.snapshot.member(named:))) {
+            MemberName($0.name)
+        }
+        return candidates.values.compactMap { member in
             // A member without an address has no link; `MemberRules` reports it.
             guard member.state != .left, !member.address.isEmpty else { return nil }
             if let claimedAt = claims[member.name], member.state == .alive,
@@ -64,15 +70,8 @@ struct MemberWatch: Sendable {
 
     /// When the names that two nodes use were claimed last, in milliseconds since 1970.
     private var claims: [String: Int64] {
-        let filter = HistoryFilter(
-            types: [.nameConflict],
-            since: now - Self.claimMemory,
-            limit: Self.claimedNames
-        )
-        return Dictionary(
-            history.page(filter).entries.map { ($0.member, $0.at) },
-            uniquingKeysWith: { first, _ in first }
-        )
+        let recent: [HistoryEntry] = history.conflicts.filter { $0.at >= now - Self.claimMemory }
+        return Dictionary(recent.map { ($0.member, $0.at) }) { first, _ in first }
     }
 
     /// Whether the name was given anew after the claim, as to a node that has moved.

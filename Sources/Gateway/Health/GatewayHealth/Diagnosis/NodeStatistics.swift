@@ -41,6 +41,7 @@ extension NodeFacts {
         counts = growth.counts.facts
         period = growth.period
         latest = growth.latest?.facts
+        sinceForming = growth.sinceForming?.facts
         waitingMessages = gauges[.messagesWaiting]
         hasReloadFailed = gauges[.reloadFailed] > 0
         storage = journal?.facts
@@ -161,6 +162,8 @@ final class RecentCounts: Sendable {
         var period: Duration = .zero
         /// The growth in the last two to four minutes; `nil` if no sample is that old.
         var latest: CountsByName?
+        /// The growth since the cluster has formed, if that was within `period`.
+        var sinceForming: CountsByName?
     }
 
     private struct Sample: Sendable {
@@ -174,6 +177,8 @@ final class RecentCounts: Sendable {
     private static let kept = 6
 
     private let samples: Mutex<Deque<Sample>>
+    /// The counters when the cluster was last seen to form.
+    private let formed = Mutex<Sample?>(nil)
 
     /// Begins with zeros.
     ///
@@ -202,7 +207,14 @@ final class RecentCounts: Sendable {
     }
 
     /// By how much these counters have grown since the oldest sample.
-    func growth(to counters: [String: UInt64], at now: Instant) -> Growth {
+    ///
+    /// The start of hundreds of nodes pauses each of them. If all warned of that for ten minutes,
+    /// the gossip of their tags would load the cluster as much as its start did.
+    func growth(to counters: [String: UInt64], at now: Instant, isForming: Bool = false) -> Growth {
+        let formed: Sample? = formed.withLock { formed in
+            if isForming { formed = Sample(at: now, counters: counters) }
+            return isForming ? nil : formed
+        }
         let samples: Deque<Sample> = samples.withLock { $0 }
         guard let oldest = samples.first else { return Growth() }
         func growth(since sample: Sample) -> CountsByName {
@@ -217,7 +229,8 @@ final class RecentCounts: Sendable {
         return Growth(
             counts: growth(since: oldest),
             period: now - oldest.at,
-            latest: samples.last { now - $0.at >= Self.interval }.map(growth(since:))
+            latest: samples.last { now - $0.at >= Self.interval }.map(growth(since:)),
+            sinceForming: formed.flatMap { $0.at > oldest.at ? growth(since: $0) : nil }
         )
     }
 }

@@ -5,15 +5,49 @@ import GatewayAPI
 import GatewayCluster
 import Memberlist
 import ServiceRouting
+import Synchronization
 import TextForms
+import Wire
 
 /// Turns the roster and its services into facts, for a node and for an observer.
-extension MemberSnapshot {
-    func facts(ownLosses: [String: ServiceLoss] = [:]) -> [MemberFacts] {
-        members.map { member in
-            var facts = MemberFacts(member, isLocal: isLocal(member))
-            if isLocal(member) { facts.tags.lostServices = ownLosses }
-            return facts
+///
+/// It keeps the facts of the last call, and reads only the members and services that differ.
+final class RosterFacts: Sendable {
+    private typealias Judged = (instances: [ServiceInstance], facts: ServiceFacts)
+
+    private let members = Mutex((source: NameMap<Member>(), index: MemberIndex()))
+    private let services = Mutex<[ServiceName: Judged]>([:])
+
+    func members(of roster: MemberSnapshot) -> MemberIndex {
+        members.withLock { known in
+            for (name, _, member) in roster.byName.changes(since: known.source) {
+                known.index[name.text] = member.map { MemberFacts($0, isLocal: roster.isLocal($0)) }
+            }
+            known.source = roster.byName
+            return known.index
+        }
+    }
+
+    func services(of catalog: ServiceCatalog) -> Collected<[ServiceFacts]> {
+        guard catalog.isComplete else {
+            return .unknown("Services are not judged while members may be missing.")
+        }
+        return services.withLock { known in
+            let former: [ServiceName: Judged] = exchange(&known, with: [:])
+            return .known(
+                catalog.services.map { service in
+                    let kept: Judged? = former[service.name]
+                    var facts: ServiceFacts =
+                        if let kept, kept.instances.span.isIdentical(to: service.instances.span) {
+                            kept.facts
+                        } else {
+                            ServiceFacts(service.name.text, service.instances.map(\.facts))
+                        }
+                    facts.mayHaveMore = catalog.mayHide(service.name)
+                    known[service.name] = (service.instances, facts)
+                    return facts
+                }
+            )
         }
     }
 }
@@ -54,19 +88,6 @@ extension RefusedReturns {
 }
 
 extension ServiceCatalog {
-    var facts: Collected<[ServiceFacts]> {
-        guard isComplete else {
-            return .unknown("Services are not judged while members may be missing.")
-        }
-        return .known(
-            services.map { service in
-                var facts = ServiceFacts(service.name.text, service.instances.map(\.facts))
-                facts.mayHaveMore = mayHide(service.name)
-                return facts
-            }
-        )
-    }
-
     var missingRecords: MissingRecords {
         var missing = MissingRecords()
         for services in behind {

@@ -24,6 +24,8 @@ struct SelfCheck: Sendable {
         var report: NodeReport
         /// The members, former ones included.
         var roster: MemberSnapshot
+        /// The same as facts.
+        var members: MemberIndex
         var troubles: [MemberTrouble]
         var node: NodeFacts
         /// Whether `GET /readyz` would return 200.
@@ -51,12 +53,16 @@ struct SelfCheck: Sendable {
         /// Returns this node's facts; `areTested` says that `links` come from the doctor's test.
         func facts(links: [FindingBody], areTested: Bool) -> ClusterFacts {
             var facts = ClusterFacts(from: .inside)
-            let suspects: [MemberFacts] = report.unlistedSuspects.map { MemberFacts($0) }
-            facts.members = .known(roster.facts(ownLosses: losses) + suspects)
+            var members: MemberIndex = members
+            members[report.name]?.tags.lostServices = losses
+            for suspect in report.unlistedSuspects where members[suspect.name] == nil {
+                members[suspect.name] = MemberFacts(suspect)
+            }
+            facts.members = .known(members)
             facts.unlistedLeaves = unlistedLeaves
             facts.time = WallClock.microseconds / 1_000
             let lastAnswer: Instant? = report.links.values.compactMap(\.lastAnswer).max()
-            if let lastAnswer, !roster.otherLiveMembers.isEmpty {
+            if let lastAnswer, roster.hasOtherLiveMembers {
                 facts.gossipAge = MonotonicClock.now - lastAnswer
             }
             facts.reportAge = max(reports?.age ?? .zero, node.age ?? .zero)
@@ -106,19 +112,23 @@ struct SelfCheck: Sendable {
     let editor: MetadataEditor
     let nodeProbe: NodeProbe
     private let probe = JournalProbe()
+    private let forming = FormingWatch()
+    private let rosterFacts = RosterFacts()
 
     func run() async throws(Problem) -> Result {
         let (report, reportAge) = try await nodeProbe.ask()
         removeReplacedMembers()
         let now = WallClock.microseconds / 1_000
         let roster = access.roster.soFar
-        let troubles = MemberWatch(history: history, report, at: now).troubles(in: roster)
+        let members: MemberIndex = rosterFacts.members(of: roster.snapshot)
+        let troubles = MemberWatch(history: history, report, at: now).troubles(in: roster, members)
         let readings = counts.now(with: report)
         let readiness = access.node.readiness
         var statistics = processFacts(report)
         statistics.age = reportAge
         statistics.add(readiness)
         statistics.knowsMembers = roster.isComplete
+        statistics.isForming = forming.isForming(roster.snapshot, at: now)
         statistics.hasSilentMembers = troubles.contains {
             $0.state == .alive || now - $0.since < Self.silenceMemory
         }
@@ -130,15 +140,11 @@ struct SelfCheck: Sendable {
         )
         let growth: RecentCounts.Growth = recent.growth(
             to: readings.counters,
-            at: MonotonicClock.now
+            at: MonotonicClock.now,
+            isForming: statistics.isForming
         )
         let catalog: ServiceCatalog = access.roster.servicesSoFar
-        statistics.traffic = TrafficFacts(monitor.snapshot(beside: catalog), clock: now)
-        statistics.traffic.silences = traffic.silences.mapValues {
-            ($0.time, $0.waited, $0.abandoned, $0.isCertain)
-        }
-        statistics.expectations = expected.all
-        statistics.refusedTokens = tokens.persisting(at: MonotonicClock.now)
+        statistics.traffic = trafficFacts(beside: catalog, at: now)
         async let sites = gateways.ownFacts()
         addOwnParts(to: &statistics)
         async let ownQueues = queues.watch.ownQueues()
@@ -151,10 +157,11 @@ struct SelfCheck: Sendable {
         return Result(
             report: report,
             roster: roster.snapshot,
+            members: members,
             troubles: troubles,
             node: statistics,
             isReady: access.isReady && kept?.trouble == nil,
-            services: catalog.facts,
+            services: rosterFacts.services(of: catalog),
             missingRecords: catalog.missingRecords,
             routes: access.node.routes.all,
             refusedReturns: RefusedReturns(report.mismatchedHosts, roster.snapshot, at: now),
@@ -169,14 +176,24 @@ struct SelfCheck: Sendable {
 
     private func removeReplacedMembers() {
         let listed: MemberSnapshot = access.roster.soFar.snapshot
-        for name in Successors().replaced(among: listed.members)
+        for name in rosterFacts.members(of: listed).replaced.sorted()
         where history.remove(name, from: listed) == .removed {
             access.node.abandon(name)
         }
     }
 
+    private func trafficFacts(beside catalog: ServiceCatalog, at now: Int64) -> TrafficFacts {
+        var facts = TrafficFacts(monitor.snapshot(beside: catalog), clock: now)
+        facts.silences = traffic.silences.mapValues {
+            ($0.time, $0.waited, $0.abandoned, $0.isCertain)
+        }
+        facts.standbys = services.failingStandbys
+        return facts
+    }
+
     private func addOwnParts(to facts: inout NodeFacts) {
-        facts.traffic.standbys = services.failingStandbys
+        facts.expectations = expected.all
+        facts.refusedTokens = tokens.persisting(at: MonotonicClock.now)
         facts.isBufferHanging = gateways.isBufferHanging
         facts.droppedTags = editor.present.dropped(of: [.sites, .lostServices])
         facts.lacksRoomForJobTag = queues.lacksRoomForTag

@@ -21,7 +21,7 @@ struct Successors: Sendable {
         let living: [Member] = members.filter { $0.state == .alive }
         let addresses = Set<String>(dead.map(\.address))
         let heirs: [Member] = living.filter { addresses.contains($0.address) }
-        let inPlace: Set<String> = (dead + heirs).map { MemberFacts($0) }.replaced
+        let inPlace: Set<String> = MemberIndex((dead + heirs).map { MemberFacts($0) }).replaced
         guard program == .dskit else { return inPlace.sorted() }
         let byStem: [String?: [Member]] = Dictionary(grouping: living) { Self.stem(of: $0.name) }
         let moved: [Member] = dead.filter { old in

@@ -34,16 +34,17 @@ struct ObserverDiagnosis: Sendable {
     init(_ round: ClusterObserver.Round?, _ roster: Roster) {
         members = roster.soFar
         var facts = ClusterFacts(from: .outside)
+        let known = RosterFacts()
         facts.gaps = round?.lookupFailures ?? []
         if let round, members.isComplete {
-            facts.members = .known(members.snapshot.facts())
+            facts.members = .known(known.members(of: members.snapshot))
             let former: [String: FormerMembers.Entry] = roster.formerMembers
             facts.unlistedLeaves = round.report.untaggedLeaves.filter { former[$0] == nil }
             facts.time = WallClock.microseconds / 1_000
             facts.gossipAge = .milliseconds(facts.time - round.report.time)
             facts.reportAge = facts.gossipAge
             let catalog: ServiceCatalog = roster.servicesSoFar
-            facts.services = catalog.facts
+            facts.services = known.services(of: catalog)
             facts.missingRecords = catalog.missingRecords
             facts.gaps += round.report.unchecked
             facts.measured = round.report.findings

@@ -10,6 +10,7 @@ package import Memberlist
 import PrometheusText
 import Reactor
 import Synchronization
+import Wire
 
 /// Keeps what this node has found last: for its tag, for other members, and for its metrics.
 package final class OwnFindings: Sendable {
@@ -63,8 +64,6 @@ package final class OwnFindings: Sendable {
         let findings = assessment.findings
         selfCheck.history.removeOverdue(among: assessment.spare)
         inquiry.begin(isMissingMember: assessment.isMissingMember)
-        let alive = findings.isEmpty ? [] : found.roster.members.filter { $0.state == .alive }
-        let names = Set(alive.map(\.name))
         state.withLock { state in
             let time = Timestamp.rfc3339(unixMilliseconds: now)
             let starts = findings.map { ($0.cause, state.starts[$0.cause] ?? time) }
@@ -75,16 +74,16 @@ package final class OwnFindings: Sendable {
                 state.findings,
                 recovering: assessment.recovering,
                 of: found.node,
-                alive: names,
+                isAlive: found.members.isAlive,
                 at: now
             )
             state.shared.keepsLosses = true
             state.shared.incarnation = found.report.incarnation
             let tag = FindingTag(state.shared, toldBy: found.report.name)
-            let withholds: Bool = Self.withholds(state.shared, after: found, at: now)
+            let withholds: Bool = Self.withholds(state.shared, by: found.node)
             state.isWithholding = withholds && found.node.knowsMembers
             if !withholds {
-                announce(tag, among: found.roster.members.count, &state)
+                announce(tag, among: found.roster.byName.count, &state)
             }
             announceSites()
         }
@@ -110,29 +109,10 @@ package final class OwnFindings: Sendable {
     ///
     /// When hundreds of nodes start at once, each has such findings for some seconds. Telling that,
     /// and then their end, would triple the gossip that all are waiting for.
-    private static func withholds(
-        _ shared: SharedFindings,
-        after found: SelfCheck.Result,
-        at now: Int64
-    )
-        -> Bool
-    {
-        guard found.node.knowsMembers else { return true }
-        guard !shared.findings.isEmpty, shared.findings.allSatisfy(\.mayComeFromLoad) else {
-            return false
-        }
-        let others = found.roster.members.filter {
-            $0.state == .alive && $0.name != found.report.name
-        }
-        return isForming(arrivals: others.map(\.sinceUnixMilliseconds), at: now)
-    }
-
-    /// Whether more than 32 members have come in the last minute, by their times in milliseconds.
-    ///
-    /// Those of the first second do not count: they were there when this node joined.
-    static func isForming(arrivals: [Int64], at now: Int64) -> Bool {
-        guard let join = arrivals.min() else { return false }
-        return arrivals.count { $0 > max(join + 1_000, now - 60_000) } > 32
+    private static func withholds(_ shared: SharedFindings, by node: NodeFacts) -> Bool {
+        guard node.knowsMembers else { return true }
+        return node.isForming && !shared.findings.isEmpty
+            && shared.findings.allSatisfy(\.mayComeFromLoad)
     }
 
     /// A node that has started without the tag gets none; the others ask it each time.

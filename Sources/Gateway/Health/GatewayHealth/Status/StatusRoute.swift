@@ -96,10 +96,10 @@ extension SelfCheck.Result {
     private static let manyFailures: Int = 4
 
     /// What is wrong, as this node sees it.
-    var assessment: Assessment { Assessment(facts(links: members, areTested: false)) }
+    var assessment: Assessment { Assessment(facts(links: linkFindings, areTested: false)) }
 
     /// Findings about the other members, from this node's own links alone.
-    private var members: [FindingBody] {
+    private var linkFindings: [FindingBody] {
         var links = [Link: LinkState]()
         var complaints = [Link: LinkState]()
         let byLink = Dictionary(

@@ -44,7 +44,7 @@ struct WitnessInquiry: Sendable {
         -> [FindingBody]
     {
         guard case .known(let services) = services else { return [] }
-        let failing: [String] = services.flatMap(\.instances)
+        let failing: [String] = services.flatMap(\.notable)
             .filter { $0.health == .failing && $0.member != roster.localName }.map(\.member)
         guard !failing.isEmpty else { return [] }
         let asked: [String] = Array(Set(failing).sorted().prefix(Self.limit))
