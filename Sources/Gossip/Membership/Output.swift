@@ -28,7 +28,7 @@ package enum Output: Equatable, Sendable {
     /// `MembershipSettings.reportsEvidence` is set.
     ///
     /// What led to a change comes before its `report`.
-    case observed(Evidence)
+    case observed(HealthObservation)
     /// Keep a lane to these members in place of the former ones, and call `laneEnded(with:at:)`.
     case watch([MemberName])
 }

@@ -211,7 +211,7 @@ extension Participant {
             if suspicion.confirmations < suspicion.confirmationsWanted {
                 statistics.degradedTimeouts += 1
             }
-            let expiry = Evidence.Fact.suspicionExpired(
+            let expiry = HealthObservation.Fact.suspicionExpired(
                 after: max(.zero, now - suspicion.start),
                 confirmations: suspicion.confirmations
             )

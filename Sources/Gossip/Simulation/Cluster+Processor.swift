@@ -5,7 +5,7 @@ import Determinism
 /// One core that all nodes of a cluster share, and what their work costs on it.
 ///
 /// Without it, work takes no time, so a simulation cannot show that work causes further work.
-package struct SharedProcessor: Sendable {
+package struct SimulatedCPU: Sendable {
     /// For waking a node.
     package var turn: Duration
     /// For each message, stream or timer that a node handles.

@@ -261,7 +261,7 @@ package struct ClusterSettings: Sendable {
     /// Whether nodes keep a record of each link, as pingd does.
     package var measuresLinks = false
     /// What the nodes' work costs; `nil`: it takes no time.
-    package var processor: SharedProcessor?
+    package var processor: SimulatedCPU?
 
     package init(nodes: Int) { self.nodes = nodes }
 

@@ -9,7 +9,7 @@ import Membership
 /// Every virtual network with delays has one.
 /// The heap holds only the indices of the events, so that the events do not move.
 package struct EventSchedule<Event> {
-    private var entries = Heap<Entry>()
+    private var entries = Heap<ScheduledEvent>()
     private var events: [Event?] = []
     private var freeIndices: [Int] = []
     private var insertions: UInt64 = 0
@@ -25,7 +25,7 @@ package struct EventSchedule<Event> {
         insertions += 1
         let index = freeIndices.popLast() ?? events.count
         if index == events.count { events.append(event) } else { events[index] = event }
-        entries.insert(Entry(at: at, number: insertions, index: index))
+        entries.insert(ScheduledEvent(at: at, number: insertions, index: index))
     }
 
     /// Removes the earliest event, if it is due by `latest`.
@@ -40,12 +40,12 @@ package struct EventSchedule<Event> {
     }
 }
 
-private struct Entry: Comparable {
+private struct ScheduledEvent: Comparable {
     let at: Instant
     let number: UInt64
     let index: Int
 
-    static func < (one: Entry, other: Entry) -> Bool {
+    static func < (one: ScheduledEvent, other: ScheduledEvent) -> Bool {
         one.at.nanoseconds == other.at.nanoseconds
             ? one.number < other.number : one.at.nanoseconds < other.at.nanoseconds
     }

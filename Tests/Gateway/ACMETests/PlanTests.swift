@@ -216,13 +216,13 @@ import Testing
     @Test(arguments: 0..<10 as Range<UInt64>)
     func `reports agree after lost, late and repeated messages, and restarts`(seed: UInt64) {
         var random = SplitMix64(seed: seed)
-        var sides = [ReportExchange(run: 1), ReportExchange(run: 2)]
+        var sides = [CertificateReports(run: 1), CertificateReports(run: 2)]
         var sent: [(to: Int, report: HostReport)] = []
         let hosts = (0..<8).map { "h\($0)" }
         for step in 0..<300 {
             let side = random.index(below: 2)
             switch random.index(below: 20) {
-            case 0: sides[side] = ReportExchange(run: UInt64(step + 3))
+            case 0: sides[side] = CertificateReports(run: UInt64(step + 3))
             case 1: sides[side].forget("peer")
             case 2..<9:
                 sides[side].change(hosts[random.index(below: 8)]) {
@@ -250,7 +250,7 @@ import Testing
     }
 
     @Test func `a report with times that would overflow is refused`() {
-        var (sender, receiver) = (ReportExchange(run: 1), ReportExchange(run: 2))
+        var (sender, receiver) = (CertificateReports(run: 1), CertificateReports(run: 2))
         sender.change("a.com") {
             $0.certificate = .init(
                 fingerprint: certificate(days: 1).fingerprint,

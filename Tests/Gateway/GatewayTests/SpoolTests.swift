@@ -124,7 +124,7 @@ import Testing
         try eventually { disk.isHanging && disk.share == 0 }
         // Without a length, some applications would take a small body for an empty one.
         let chunked = Head(.post, "/", fields: [:], length: .chunked)
-        #expect(HeldUpload.Budget(disk: disk).collects(chunked, [:]))
+        #expect(BufferedUpload.Budget(disk: disk).collects(chunked, [:]))
         end.signal()
         await settle(disk)
         #expect(disk.share == 2 * Self.block)

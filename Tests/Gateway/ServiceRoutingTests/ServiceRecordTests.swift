@@ -31,7 +31,7 @@ import Testing
 
     /// Has the member announce a version, and answers the fetch.
     private func held(_ reply: RecordReply, of member: String, _ exchange: inout RecordExchange)
-        -> HeldRecord?
+        -> CachedServiceRecord?
     {
         exchange.hear(version, of: member)
         guard let fetch = fetch(&exchange) else { return nil }
@@ -125,9 +125,9 @@ import Testing
     @Test func `records keep to their memory, and those of absent members go first`() throws {
         let record = ServiceRecord([try offer("api", "a")], version: version)
         var exchange = RecordExchange(name: "a", memory: record.footprint)
-        #expect(held(.record(record), of: "b", &exchange) == HeldRecord(record))
-        #expect(held(.record(record), of: "c", &exchange) == HeldRecord(fault: .noRoom))
+        #expect(held(.record(record), of: "b", &exchange) == CachedServiceRecord(record))
+        #expect(held(.record(record), of: "c", &exchange) == CachedServiceRecord(fault: .noRoom))
         exchange.hear(version, of: "b", isPresent: false)
-        #expect(held(.record(record), of: "d", &exchange) == HeldRecord(record))
+        #expect(held(.record(record), of: "d", &exchange) == CachedServiceRecord(record))
     }
 }

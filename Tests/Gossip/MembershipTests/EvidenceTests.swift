@@ -248,7 +248,7 @@ import Wire
         _ = participant.receive(suspect(from: "n5"), from: home(99), at: .origin)
         _ = participant.receive(suspect(from: "n6"), from: home(99), at: .seconds(1))
         let outputs = participant.advance(to: .seconds(11.381))
-        let expiry = Evidence.Fact.suspicionExpired(
+        let expiry = HealthObservation.Fact.suspicionExpired(
             after: .milliseconds(11_381),
             confirmations: 1
         )
@@ -297,7 +297,7 @@ import Wire
 }
 
 extension [Output] {
-    var evidence: [Evidence] {
+    var evidence: [HealthObservation] {
         compactMap { if case .observed(let evidence) = $0 { evidence } else { nil } }
     }
 

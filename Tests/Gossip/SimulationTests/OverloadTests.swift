@@ -14,7 +14,7 @@ import Testing
     {
         var settings = ClusterSettings(nodes: 40)
         (settings.joinList, settings.checksEvery) = (1, 0)
-        settings.processor = SharedProcessor(
+        settings.processor = SimulatedCPU(
             turn: .microseconds(700),
             call: .microseconds(800),
             change: .milliseconds(8)

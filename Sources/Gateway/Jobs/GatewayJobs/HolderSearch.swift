@@ -17,7 +17,7 @@ struct HolderSearch: Sendable {
     let access: NodeAccess
     let directory: HolderDirectory
     let calls: HolderCalls
-    let added = AddedQueues()
+    let added = RecentlyUsedQueues()
 
     func view() throws(Problem) -> HolderDirectory.View {
         guard let view = directory.view else { throw .membersNotKnown }

@@ -40,7 +40,7 @@ package final class QueueClient: Sendable {
     var access: NodeAccess { search.access }
     var directory: HolderDirectory { search.directory }
     var calls: HolderCalls { search.calls }
-    var added: AddedQueues { search.added }
+    var added: RecentlyUsedQueues { search.added }
     package var localName: String { access.roster.localName }
 
     func view() throws(Problem) -> HolderDirectory.View { try search.view() }

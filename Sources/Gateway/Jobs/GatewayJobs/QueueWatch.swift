@@ -189,7 +189,7 @@ package final class QueueWatch: Sendable {
 }
 
 /// The queues to which this node's clients have added jobs that may not be done.
-final class AddedQueues: Sendable {
+final class RecentlyUsedQueues: Sendable {
     private struct State: Sendable {
         /// The number of each queue's last addition.
         var queues: [String: UInt64] = [:]

@@ -20,7 +20,7 @@ package final class JournalStore: Sendable {
     /// The identity of the outbox with which this opening has begun.
     package let openingIdentity: UInt64
     private let clock: @Sendable () -> ClockReading
-    let queue: JournalQueue
+    let queue: PendingOperations
     private let remote: LoopRemote
 
     /// Opens the journal in a directory, or creates both; the directory is locked until the journal
@@ -52,7 +52,7 @@ package final class JournalStore: Sendable {
         openingIdentity = start.state.identity
         self.limits = limits
         self.clock = clock
-        queue = JournalQueue(limits: limits)
+        queue = PendingOperations(limits: limits)
         if file.isStartOwed {
             queue.statistics.withLock { [path] in $0.trouble = .diskFull(file: path) }
         }

@@ -8,7 +8,7 @@ final class Writer {
     private var file: JournalFile
     /// Where the files lay when the journal was opened.
     private var place: FilePlace
-    private let queue: JournalQueue
+    private let queue: PendingOperations
     private let limits: JournalLimits
     private let run: UInt64
     private var state: JournalState
@@ -20,7 +20,7 @@ final class Writer {
     init(
         _ file: consuming JournalFile,
         _ start: JournalStart.Outcome,
-        queue: JournalQueue,
+        queue: PendingOperations,
         limits: JournalLimits
     ) {
         place = file.place
@@ -267,7 +267,7 @@ struct QueuedOperation: Sendable {
 }
 
 /// The operations that wait for the writer, and its statistics: all that other threads touch.
-final class JournalQueue: Sendable {
+final class PendingOperations: Sendable {
     private struct State {
         var operations: Deque<QueuedOperation> = []
         var bytes = 0

@@ -82,9 +82,9 @@ extension Participant {
     /// How long a pause of this process counts as recent.
     static let pauseMemory = Duration.seconds(10)
 
-    mutating func report(_ fact: Evidence.Fact, about member: Member) {
+    mutating func report(_ fact: HealthObservation.Fact, about member: Member) {
         guard settings.reportsEvidence else { return }
-        let evidence = Evidence(name: member.name, endpoint: member.endpoint, fact: fact)
+        let evidence = HealthObservation(name: member.name, endpoint: member.endpoint, fact: fact)
         outputs.append(.observed(evidence))
     }
 

@@ -14,7 +14,7 @@ struct SimulatedLinks {
     private(set) var states: [Int: (kind: ObservedChange.Kind, at: Instant)] = [:]
     private(set) var lastLeave: [Int: Instant] = [:]
 
-    mutating func observe(_ evidence: Evidence, at now: Instant) {
+    mutating func observe(_ evidence: HealthObservation, at now: Instant) {
         guard let number = SimulatedNode.number(at: evidence.endpoint) else { return }
         switch evidence.fact {
         case .pingMissed: records[number, default: .init()].pingMissed(since: now)

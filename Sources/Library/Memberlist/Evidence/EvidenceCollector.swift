@@ -19,7 +19,7 @@ final class EvidenceCollector {
     init(_ node: NodeLoop) { self.node = node }
 
     /// Turns a participant's evidence into an observation, and adds what only sockets know.
-    func observe(_ evidence: Evidence) {
+    func observe(_ evidence: HealthObservation) {
         let name = evidence.name
         switch evidence.fact {
         case .pingMissed:

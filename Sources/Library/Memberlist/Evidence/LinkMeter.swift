@@ -52,7 +52,7 @@ final class LinkMeter {
 
     // MARK: Pings
 
-    func observe(_ evidence: Evidence) {
+    func observe(_ evidence: HealthObservation) {
         switch evidence.fact {
         case .pingMissed:
             let timeout = node.participant.settings.probeTimeout

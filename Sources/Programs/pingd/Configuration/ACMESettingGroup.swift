@@ -167,10 +167,10 @@ extension Configuration {
         settings.profile = acme.profile
         settings.secrets = acme.secrets ?? []
         published.acme = settings
-        guard published.orderedHosts.count <= ReportExchange.hostLimit else {
+        guard published.orderedHosts.count <= CertificateReports.hostLimit else {
             throw refusal(
                 of: ["public-acme"],
-                "serves at most \(ReportExchange.hostLimit) hosts",
+                "serves at most \(CertificateReports.hostLimit) hosts",
                 nextStep: "use --public-cert for the others"
             )
         }

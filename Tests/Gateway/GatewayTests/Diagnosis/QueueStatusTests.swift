@@ -187,8 +187,8 @@ import Testing
     }
 
     @Test func `the newest queues are remembered, also one that got a job during a count`() {
-        let added = AddedQueues()
-        for number in 0...AddedQueues.limit { added.note("q\(number)") }
+        let added = RecentlyUsedQueues()
+        for number in 0...RecentlyUsedQueues.limit { added.note("q\(number)") }
         let (names, addition) = added.all
         #expect(names.contains("q1000") && !names.contains("q0"))
         added.note("q999")

@@ -9,7 +9,7 @@ import Wire
 package final class MemberServices: Sendable {
     package let member: Member
     package let known: KnownOffers
-    package let held: HeldRecord
+    package let held: CachedServiceRecord
     /// Whether the record that the tag names is expected at any moment.
     package let isAwaited: Bool
     private let isLocal: Bool
@@ -18,7 +18,8 @@ package final class MemberServices: Sendable {
     init(_ member: Member, isLocal: Bool, _ records: RecordStore.Contents) {
         self.member = member
         self.isLocal = isLocal
-        let held: HeldRecord = records.held[MemberName(member.name)] ?? HeldRecord()
+        let held: CachedServiceRecord =
+            records.held[MemberName(member.name)] ?? CachedServiceRecord()
         self.held = held
         own = isLocal ? records.own : nil
         known =
@@ -35,7 +36,8 @@ package final class MemberServices: Sendable {
     func isCurrent(for member: Member, _ records: RecordStore.Contents) -> Bool {
         guard member == self.member else { return false }
         if isLocal { return own == records.own }
-        return known.stamp == nil || held == records.held[MemberName(member.name)] ?? HeldRecord()
+        return known.stamp == nil
+            || held == records.held[MemberName(member.name)] ?? CachedServiceRecord()
     }
 
     package func instances(of name: ServiceName) -> [ServiceInstance] {

@@ -10,7 +10,7 @@ import Wire
 /// It also queues the changes for `CatalogFollower`.
 package final class RecordStore: Sendable {
     struct Contents: Sendable {
-        var held = NameMap<HeldRecord>()
+        var held = NameMap<CachedServiceRecord>()
         /// `nil` until this node has announced instances.
         var own: [ServiceOffer]?
         /// False for an observer and a node without lanes, which read only tags.
@@ -51,8 +51,8 @@ package final class RecordStore: Sendable {
 
     func enableFetching() { state.withLock { $0.contents.fetches = true } }
 
-    func hold(_ held: HeldRecord, of name: String) {
-        change(name) { $0.held[MemberName(name)] = held == HeldRecord() ? nil : held }
+    func hold(_ held: CachedServiceRecord, of name: String) {
+        change(name) { $0.held[MemberName(name)] = held == CachedServiceRecord() ? nil : held }
     }
 
     func setOwn(_ offers: [ServiceOffer], of name: String) { change(name) { $0.own = offers } }

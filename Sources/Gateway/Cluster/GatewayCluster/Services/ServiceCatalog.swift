@@ -91,7 +91,7 @@ package struct Service: Sendable {
 
 /// The services that the members of one snapshot announce; `Roster` keeps the latest.
 package final class ServiceCatalog: Sendable {
-    private typealias Sources = (members: NameMap<Member>, held: NameMap<HeldRecord>)
+    private typealias Sources = (members: NameMap<Member>, held: NameMap<CachedServiceRecord>)
 
     /// The version of the roster.
     package let version: UInt64

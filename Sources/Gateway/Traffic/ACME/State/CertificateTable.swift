@@ -28,7 +28,7 @@ package struct CertificateTable: Sendable {
     /// By the URL of the directory.
     private var accounts: [String: Account] = [:]
     /// The own entries follow from `hosts`.
-    package var reports: ReportExchange
+    package var reports: CertificateReports
     /// The live gateways that have the same CA, and share their certificates with this one.
     package var sharing: [String] = []
     /// The hosts whose files are out of date.
@@ -40,7 +40,7 @@ package struct CertificateTable: Sendable {
     package init(name: String, run: UInt64, at now: Moment) {
         self.name = name
         self.now = now
-        reports = ReportExchange(run: run)
+        reports = CertificateReports(run: run)
     }
 
     /// Sets the time for all that follows.

@@ -91,7 +91,7 @@ final class KeptBody {
     var trailers: HeaderFields?
     /// The bytes that this body has taken of `total`.
     private var share: Int = 0
-    /// The first bytes, which a `HeldUpload` has counted against its own limits.
+    /// The first bytes, which a `BufferedUpload` has counted against its own limits.
     private let held: Int
 
     init(held: Int) { self.held = held }

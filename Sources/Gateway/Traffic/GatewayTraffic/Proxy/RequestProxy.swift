@@ -43,7 +43,7 @@ package final class RequestProxy: Sendable {
     let disk: SpoolDisk
     /// How long nothing may happen before the response begins.
     private let timeout: Duration
-    private let uploads: HeldUpload.Budget
+    private let uploads: BufferedUpload.Budget
 
     package init(
         access: NodeAccess,
@@ -61,7 +61,7 @@ package final class RequestProxy: Sendable {
         self.streams = streams
         self.timeout = timeout
         disk = SpoolDisk(logger: logger)
-        uploads = HeldUpload.Budget(disk: disk)
+        uploads = BufferedUpload.Budget(disk: disk)
         self.counts = counts
         self.monitor = monitor
         self.services = services
@@ -129,8 +129,8 @@ package final class RequestProxy: Sendable {
         to destination: Destination,
         key: Affinity?,
         _ outcome: RequestOutcome
-    ) -> HeldUpload {
-        HeldUpload(after: request.fields, site.policy, within: uploads, among: openRequests) {
+    ) -> BufferedUpload {
+        BufferedUpload(after: request.fields, site.policy, within: uploads, among: openRequests) {
             [self] upload in
             guard case .collected(let length, let wanted) = upload else {
                 noteFailure(upload.ending(outcome), of: request, at: site)
@@ -155,7 +155,7 @@ package final class RequestProxy: Sendable {
         }
     }
 
-    /// `held` bytes come unasked from a `HeldUpload`.
+    /// `held` bytes come unasked from a `BufferedUpload`.
     @inline(__always)
     private func open(
         _ head: consuming Head,
@@ -212,7 +212,7 @@ package final class RequestProxy: Sendable {
     }
 }
 
-extension HeldUpload.Outcome {
+extension BufferedUpload.Outcome {
     /// Completes the outcome of a request whose upload reaches no application.
     fileprivate func ending(_ begun: RequestOutcome) -> RequestOutcome {
         var outcome: RequestOutcome = begun

@@ -95,7 +95,7 @@ package struct TCPCheck: Sendable {
             return [.hangUp] + (passes ? [.judge(.passed)] : [])
         case (.received(let bytes), .listening), (.received(let bytes), .hungUp):
             input += bytes
-            return Greeting(input).map { answer($0) } ?? (isHungUp ? [.judge(.passed)] : [])
+            return ServerBanner(input).map { answer($0) } ?? (isHungUp ? [.judge(.passed)] : [])
         case (.received(let bytes), .loggingIn(let login)): return proceed(login, with: bytes)
         case (.closed, .listening) where input.isEmpty:
             server = server == .silent ? .unknown : server
@@ -119,7 +119,7 @@ package struct TCPCheck: Sendable {
         return [.listen(min(server == .silent ? Self.refusalTime : Self.greetingTime, timeout / 4))]
     }
 
-    private mutating func answer(_ greeting: Greeting) -> [Action] {
+    private mutating func answer(_ greeting: ServerBanner) -> [Action] {
         let isListening: Bool = !isHungUp
         switch greeting {
         case .mysql:

@@ -17,7 +17,7 @@ package struct RecordExchange: Sendable {
         /// Each fetch must end with `receive`, within `callTimeout`.
         case fetch(Fetch)
         case reply(RecordReply, call: UInt64)
-        case changed(member: String, HeldRecord)
+        case changed(member: String, CachedServiceRecord)
     }
 
     package static let callTimeout: Duration = .seconds(3)
@@ -41,7 +41,7 @@ package struct RecordExchange: Sendable {
     private struct Entry: Sendable {
         var announced: RecordVersion
         var isPresent: Bool = true
-        var held = HeldRecord()
+        var held = CachedServiceRecord()
     }
 
     /// The search for one record.
@@ -88,7 +88,7 @@ package struct RecordExchange: Sendable {
     package mutating func hear(_ version: RecordVersion?, of member: String, isPresent: Bool = true)
     {
         if let former = entries[member]?.announced, version?.hasRun(of: former) != true {
-            hold(HeldRecord(), of: member)
+            hold(CachedServiceRecord(), of: member)
             (entries[member], searches[member]) = (nil, nil)
         }
         guard let version else { return }
@@ -151,7 +151,7 @@ package struct RecordExchange: Sendable {
         case .record(let record) where record.version.covers(fetch.request.version):
             accept(record, of: member, entry, at: now)
         case .malformed where isOwner, .rejected:
-            hold(HeldRecord(fault: .malformed), of: member)
+            hold(CachedServiceRecord(fault: .malformed), of: member)
             if entry.announced == fetch.request.version { searches[member] = nil }
         case .unsupported where !isOwner:
             sources.avoid(fetch.source, for: .seconds(3_600), at: now)
@@ -175,14 +175,14 @@ package struct RecordExchange: Sendable {
         let needed: Int = record.footprint - (entry.held.record?.footprint ?? 0)
         if needed > freeBytes {
             for absent in entries.filter({ !$1.isPresent }).keys.sorted() where needed > freeBytes {
-                hold(HeldRecord(), of: absent)
+                hold(CachedServiceRecord(), of: absent)
             }
         }
         guard needed <= freeBytes else {
             searches[member] = Search(notBefore: now + .seconds(60))
-            return hold(HeldRecord(fault: .noRoom), of: member)
+            return hold(CachedServiceRecord(fault: .noRoom), of: member)
         }
-        hold(HeldRecord(record), of: member)
+        hold(CachedServiceRecord(record), of: member)
         searches[member] = record.version.covers(entry.announced) ? nil : Search()
     }
 
@@ -194,10 +194,10 @@ package struct RecordExchange: Sendable {
         search.unsupported = 0
         searches[member] = search
         guard search.failures >= Self.lateAfter else { return }
-        hold(HeldRecord(entry.held.record, fault: .late), of: member)
+        hold(CachedServiceRecord(entry.held.record, fault: .late), of: member)
     }
 
-    private mutating func hold(_ held: HeldRecord, of member: String) {
+    private mutating func hold(_ held: CachedServiceRecord, of member: String) {
         guard let former = entries[member]?.held, former != held else { return }
         freeBytes += (former.record?.footprint ?? 0) - (held.record?.footprint ?? 0)
         entries[member]?.held = held

@@ -59,7 +59,7 @@ package enum RecordReply: Sendable {
 }
 
 /// What this node has of another member's record.
-package struct HeldRecord: Equatable, Sendable {
+package struct CachedServiceRecord: Equatable, Sendable {
     /// Why the version that the member announces is missing.
     package enum Fault: Sendable {
         /// Several requests have brought no record.

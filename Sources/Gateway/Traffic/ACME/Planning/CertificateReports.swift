@@ -46,7 +46,7 @@ package struct HostReport: Codable, Equatable, Sendable {
 }
 
 /// This gateway's entries, and its copies of those of the other gateways.
-package struct ReportExchange: Sendable {
+package struct CertificateReports: Sendable {
     /// Most hosts of one gateway.
     package static let hostLimit: Int = 10_000
 

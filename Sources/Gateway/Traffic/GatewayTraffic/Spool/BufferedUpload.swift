@@ -10,7 +10,7 @@ import Synchronization
 ///
 /// If room runs short, the request begins at once, and the rest of its body is streamed. If the
 /// visitor leaves, the application gets what has come, as an upload that breaks off.
-final class HeldUpload: ClientListener {
+final class BufferedUpload: ClientListener {
     /// What the uploads of a node share.
     final class Budget: Sendable {
         /// Those of tus, of the IETF's resumable uploads, and of Google's and Docker's.
@@ -222,18 +222,18 @@ final class HeldUpload: ClientListener {
 }
 
 private final class WeakUpload {
-    private(set) weak var upload: HeldUpload?
+    private(set) weak var upload: BufferedUpload?
 
-    init(_ upload: HeldUpload) { self.upload = upload }
+    init(_ upload: BufferedUpload) { self.upload = upload }
 }
 
-/// A client whose body comes from a `HeldUpload`, which it keeps after the visitor has gone.
+/// A client whose body comes from a `BufferedUpload`, which it keeps after the visitor has gone.
 private final class UploadClient: ClientWrapper {
     let loop: EventLoop
-    private let upload: HeldUpload
+    private let upload: BufferedUpload
     private let spool: Spool?
 
-    init(of upload: HeldUpload, _ spool: Spool?, on loop: EventLoop) {
+    init(of upload: BufferedUpload, _ spool: Spool?, on loop: EventLoop) {
         self.upload = upload
         self.spool = spool
         self.loop = loop

@@ -6,7 +6,7 @@ package import Wire
 ///
 /// A participant reports evidence only if `MembershipSettings.reportsEvidence` is set, and decides
 /// nothing by it.
-package struct Evidence: Equatable, Sendable {
+package struct HealthObservation: Equatable, Sendable {
     package enum Fact: Equatable, Sendable {
         /// A direct ping has got no answer in time; its probe goes on.
         case pingMissed

@@ -11,7 +11,7 @@ import Testing
 
 @testable import GatewayTraffic
 
-@Suite(.scoped) struct HeldUploadTests {
+@Suite(.scoped) struct BufferedUploadTests {
     /// An upload on a loop, between a client that does nothing and a request that notes its events.
     private final class Upload: Sendable {
         private final class Visitor: ClientWrapper {
@@ -26,13 +26,13 @@ import Testing
         let open = OpenRequests()
         var events: [StreamedEvent] { heard.withLock { $0 } }
 
-        init(within budget: HeldUpload.Budget) throws {
+        init(within budget: BufferedUpload.Budget) throws {
             remote = try LoopThread.start(name: "upload") { _ in }
             remote.post { [self] loop in
                 let ends = EventListener(whenBegun: { $0.want(1 << 20) }) { event in
                     self.heard.withLock { $0.append(event) }
                 }
-                let upload = HeldUpload(after: [:], within: budget, among: open) { outcome in
+                let upload = BufferedUpload(after: [:], within: budget, among: open) { outcome in
                     if case .collected = outcome { ends } else { nil }
                 }
                 loop.resident = upload
@@ -43,7 +43,7 @@ import Testing
         func receive(_ events: StreamedEvent...) async {
             await withCheckedContinuation { continuation in
                 remote.post { loop in
-                    let upload = loop.resident as? HeldUpload
+                    let upload = loop.resident as? BufferedUpload
                     for event in events {
                         switch event {
                         case .content(let content): upload?.clientSent(content)
@@ -71,7 +71,7 @@ import Testing
     @Test func `a request begins when its body is complete, and gives its memory back`()
         async throws
     {
-        let budget = HeldUpload.Budget(memory: 3, disk: disk)
+        let budget = BufferedUpload.Budget(memory: 3, disk: disk)
         for _ in 0..<2 {
             let upload = try Upload(within: budget)
             await upload.receive(.content([1]), .content([2]), .content([3]))
@@ -85,7 +85,7 @@ import Testing
 
     @Test func `without memory and disk the rest of a body is streamed`() async throws {
         disk.set(limit: 2)
-        let upload = try Upload(within: HeldUpload.Budget(memory: 1, disk: disk))
+        let upload = try Upload(within: BufferedUpload.Budget(memory: 1, disk: disk))
         let block = [UInt8](repeating: 1, count: SpoolDisk.blockBytes)
         await upload.receive(.content(block), .content([2]))
         try eventually { upload.events == [.content(block), .content([2])] }
@@ -98,7 +98,7 @@ import Testing
         memory: Int
     ) async throws {
         disk.set(limit: 1 << 20)
-        let budget = HeldUpload.Budget(memory: memory, disk: disk)
+        let budget = BufferedUpload.Budget(memory: memory, disk: disk)
         let upload = try Upload(within: budget)
         await upload.receive(.content([1]), .left)
         try eventually { upload.events == [.content([1]), .left] }
@@ -107,7 +107,7 @@ import Testing
     }
 
     @Test func `a request whose body has not begun reaches no application`() async throws {
-        let budget = HeldUpload.Budget(disk: disk)
+        let budget = BufferedUpload.Budget(disk: disk)
         let upload = try Upload(within: budget)
         await upload.receive(.left)
         #expect(upload.events == [] && !upload.open.hasEarlier)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// What a server says to a client that has not spoken yet.
-enum Greeting: Equatable {
+enum ServerBanner: Equatable {
     /// The handshake of MySQL and MariaDB.
     case mysql
     /// SSH and VNC, whose servers penalise addresses that connect without logging in.
