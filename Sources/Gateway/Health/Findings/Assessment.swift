@@ -3,6 +3,12 @@
 package import GatewayAPI
 
 /// Makes the table of promises and the findings; the verdict of every command comes from here.
+///
+/// A verdict from findings alone would be "well" whenever no rule complains: also while a rule
+/// waits out its grace period, or lacks its facts. So each thing that "well" stands for is a
+/// *promise*, which is seen to hold, seen to fail, or not known. Findings only explain promises
+/// that fail. For example, when one of a site's two gateways stops, there is no warning for two
+/// minutes, but the promise of redundancy fails at once, and the verdict is not "well".
 package struct Assessment: Sendable {
     /// The most severe first, without those that another finding explains.
     package private(set) var findings: [FindingBody]

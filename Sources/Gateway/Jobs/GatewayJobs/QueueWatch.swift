@@ -21,7 +21,7 @@ package struct QueueReport: Sendable {
     package let stopped: [(member: String, known: Duration)]
     /// The same with the dead ones.
     package let absent: [String]
-    /// The members with a disk for jobs in any state, except those that were drained and have left.
+    /// The number of members with a disk for jobs, except those that were drained and have left.
     package let disks: Int
     /// When the oldest of the replies was asked for.
     package let start: ContinuousClock.Instant

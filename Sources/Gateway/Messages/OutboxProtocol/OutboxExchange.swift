@@ -5,8 +5,14 @@ import HeapModule
 
 /// Decides when which messages of a node's outbox are sent, and what follows from each reply.
 ///
-/// `OutboxDriver` and `OutboxSimulation` execute its outputs. They report each result, and then
-/// call `advance`. docs/internals/outbox.md describes the steps.
+/// A durable message must arrive once and in order, although calls get lost and both sides restart.
+/// So the message stays in the sender's journal until the recipient has confirmed it. Each round
+/// offers a recipient its oldest messages with their numbers, by which the recipient recognises a
+/// repetition. For example, if the reply to messages 7 to 9 is lost, the next round offers them
+/// again, and the recipient confirms them without storing them twice.
+///
+/// `OutboxDriver` and `OutboxSimulation` execute the outputs, report each result, and then call
+/// `advance`. docs/internals/outbox.md describes the steps.
 package struct OutboxExchange: Sendable {
     package enum Output: Equatable, Sendable {
         /// Needs one `OutboxRequest.Answer`. A recipient has one such request at a time.

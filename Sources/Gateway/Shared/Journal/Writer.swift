@@ -3,7 +3,14 @@
 import DequeModule
 import Synchronization
 
-/// Carries out the operations of the queue, many in one transaction; lives on the journal's thread.
+/// Carries out the pending operations, many in one transaction; lives on the journal's thread.
+///
+/// A commit waits for the disk for milliseconds, whether it has one row or a thousand. With a
+/// commit for each operation, the disk would limit the node to some hundred requests a second. So
+/// operations wait in `PendingOperations` while a commit is in progress, and the next transaction
+/// takes them together. Each caller gets its result only after that commit. For example, a lone
+/// durable message waits for one commit, and the messages of 64 clients that arrive meanwhile share
+/// the next one.
 final class Writer {
     private var file: JournalFile
     /// Where the files lay when the journal was opened.

@@ -6,8 +6,12 @@ package import Wire
 
 /// Chooses the members that a node watches: its two neighbours in a ring of those with lanes.
 ///
-/// The ring is ordered by a hash of the names, so members of one machine are rarely neighbours, and
-/// each member is watched by two, whatever the size of the cluster.
+/// Probes need seconds to notice a crash, but the kernel closes a dead process's connections at
+/// once. A connection between each pair of members would be too many. So each node keeps one to two
+/// members only, and each member is watched by two, whatever the size of the cluster. The ring is
+/// ordered by a hash of the names, so members of one machine are rarely neighbours. For example,
+/// after `kill -9` both neighbours lose their connection, find the port refusing, and gossip the
+/// death.
 package struct WatchRing: Sendable {
     private let own: UInt64
     /// The neighbours, at most two.

@@ -3,8 +3,13 @@
 import Determinism
 import Wire
 
-/// The suspicion of one member: its timeout shrinks with each confirmation (Lifeguard, protocol
-/// §9).
+/// The suspicion of one member, with its timeout (Lifeguard, protocol §9).
+///
+/// A member that misses a probe may be dead, or the prober may be overloaded. A short timeout would
+/// let one slow node declare healthy members dead, and a long one would hide real deaths. So the
+/// timeout starts at `ceiling`, and falls towards `floor` as other members accuse the suspect too.
+/// For example, among ten members at the default settings, a lone accuser waits 24 s for a
+/// refutation. Once two more members have confirmed, the suspect has 4 s from the start.
 struct Suspicion: Equatable, Sendable {
     private(set) var start: Instant
     /// When the last confirmation came: a shortened timeout never ends before.

@@ -5,8 +5,12 @@ package import Wire
 
 /// Decides when a lane dials, and by which routes (docs/internals/lane-protocol.md §3).
 ///
-/// A *round* begins with a direct dial. While that does not connect, the peer is asked to dial, and
-/// then relays are tried. The dials of a round race, and the first that opens carries the lane.
+/// Two living members may be unable to connect, in one direction or in both. A dial into a firewall
+/// fails only after seconds, so trying one route after the other would hold messages for long. So a
+/// *round* begins with a direct dial, and starts further routes while that is in progress: the peer
+/// is asked to dial, and then relays are tried. The first connection that opens carries the lane.
+/// For example, if a firewall drops only this node's dials, the peer's dial wins, and no relay is
+/// needed.
 package struct LaneDialer: Equatable, Sendable {
     /// What the lane needs a new connection for.
     enum Need: Equatable, Sendable {

@@ -4,8 +4,11 @@ import Synchronization
 
 /// A subject that parked requests and streams wait on, such as the list of members.
 ///
-/// Whatever holds the data owns its topic, and wakes it after each change. A topic needs no server,
-/// so it can be made before the routes.
+/// Thousands of clients may wait for one change, on several threads. A callback for each client
+/// would make the thread that has the news do the work for all of them. So the owner of the data
+/// only wakes its topic, which posts one job to each loop with waiting sessions. There each session
+/// looks for itself whether it has news. Wakes that come before that job has run are merged. For
+/// example, ten joins within one turn cost a loop one round over its long polls.
 package final class Topic: Sendable {
     /// One for each loop on which a session has ever waited for this topic.
     private let handles = Mutex<[TopicHandle]>([])

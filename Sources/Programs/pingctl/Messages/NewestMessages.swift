@@ -62,7 +62,7 @@ struct MessageFilter {
     let key: String?
     /// Only messages with one of these topics, unless it is empty.
     let topics: [String]
-    /// Whether durable messages go on waiting for their reader.
+    /// True if reading does not mark messages as read.
     var isPeeking: Bool
 
     /// The target of a request for one page.

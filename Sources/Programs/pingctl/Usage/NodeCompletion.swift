@@ -18,7 +18,7 @@ enum MemberNames {
     }
 }
 
-/// Asks a running node for a shell that completes a word.
+/// Fetches shell completions from a running node.
 enum NodeCompletion {
     /// How long completion may keep a person waiting.
     private static let completionTimeout = Duration.seconds(1)

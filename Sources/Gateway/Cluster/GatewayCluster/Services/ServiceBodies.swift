@@ -66,6 +66,6 @@ extension ServiceBody {
 }
 
 extension Service {
-    /// Instances that an error names.
+    /// The most instances that an error lists.
     package static let namedInstances: Int = 20
 }

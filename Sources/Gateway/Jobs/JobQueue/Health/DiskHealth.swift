@@ -4,7 +4,12 @@ package import Determinism
 
 /// Decides when a holder gives up its role because of its disk, and when it takes it again.
 ///
-/// A member keeps its role while no other could do better.
+/// A member whose disk hangs still answers gossip, so its queues would stand still while it counts
+/// as alive. So the holder judges its own commits, and gives up when they hang, fail, stay slow or
+/// lack room. It returns after a pause, once a trial commit is quick. The pause doubles with each
+/// relapse, so that a disk which comes and goes does not move the jobs each time. A member keeps
+/// its role while no other could do better: of two holders, a slow one stays, because a slow second
+/// disk is better than none.
 package struct DiskHealth: Sendable {
     package enum Trouble: Sendable {
         case hangs

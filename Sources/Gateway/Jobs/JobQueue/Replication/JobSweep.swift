@@ -6,7 +6,7 @@ import Determinism
 ///
 /// Until the walk is over and its changes are sent, the jobs that are due go ahead of it.
 struct JobSweep: Sendable {
-    /// The walk waits while this many pages are unsent, or clients' changes would wait for it.
+    /// The most unsent pages of the walk; more would delay the changes that clients make.
     private static let lead: Int = 4
     /// The time between two looks at the due jobs.
     private static let hurryPause: Duration = .milliseconds(200)

@@ -195,7 +195,9 @@ package struct QueueMembers: Sendable {
         failingSince[name] = failingSince[name] ?? start
     }
 
-    /// Whether gossip has seen the member's newest run end; an unknown member may just have joined.
+    /// True if gossip says that the member's newest process has ended.
+    ///
+    /// False for an unknown member, which may just have joined.
     package func isAway(_ name: String) -> Bool {
         guard let member = members[name], member.holderState == .away else { return false }
         return member.run >= newestRuns[name] ?? 0

@@ -4,6 +4,12 @@ package import Determinism
 
 /// All that a member with a disk decides about queues, without clock, chance or disk of its own.
 ///
+/// A confirmed job must survive the loss of one disk, but queues have no leader to elect. So two
+/// holders, which follow from the queue's name, each have a copy. One of them is the job's primary,
+/// and alone leases it. Copies are merged by rules that give the same result in any order
+/// (docs/internals/job-queue.md). For example, if the primary dies during a lease, the other holder
+/// takes the job over, and the worker's acknowledgement there wins each later merge.
+///
 /// One transaction takes any number of inputs, and then advances. The driver acts on the outputs
 /// after the commit, except as `DiskHealth.mayLeaseEarly` allows. If the commit fails, the driver
 /// begins a new run with a new holder.

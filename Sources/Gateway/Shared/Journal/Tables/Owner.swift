@@ -44,7 +44,7 @@ package struct Takeover: Equatable, Sendable {
     }
 
     package let kind: Kind
-    /// The member that had the journal; `nil` if a release that did not store it has written it.
+    /// The name of the journal's former member; `nil` in journals of releases that stored no name.
     package let member: String?
     /// The time of day of the journal's last change before, in milliseconds since 1970.
     package let written: Int64

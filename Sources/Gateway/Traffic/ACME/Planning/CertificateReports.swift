@@ -45,7 +45,13 @@ package struct HostReport: Codable, Equatable, Sendable {
     let seen: Position?
 }
 
-/// This gateway's entries, and its copies of those of the other gateways.
+/// This gateway's entries about certificates, and its copies of those of the other gateways.
+///
+/// Gateways must know who has a certificate for a host and who orders one, or each would order its
+/// own. Sending all entries each time would not do for 10,000 hosts. So each entry has the version
+/// in which it last changed, and each report says which version of the receiver's entries the
+/// sender has. The next report has only what is newer. For example, after one renewal a report has
+/// one entry; after a peer's restart, the peer gets all again.
 package struct CertificateReports: Sendable {
     /// Most hosts of one gateway.
     package static let hostLimit: Int = 10_000

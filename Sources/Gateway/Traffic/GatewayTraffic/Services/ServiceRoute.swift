@@ -19,7 +19,7 @@ final class ServiceRoute: Sendable {
         let service: Service
         /// The instances for HTTP, which lead to their records without a search.
         let candidates: Candidates
-        /// Why a key could lead to the wrong instance; `nil` once all members are known.
+        /// The error for requests with a key while instances may be missing; otherwise `nil`.
         fileprivate let unknownMembers: Problem?
 
         /// A healthy instance serves even before all members are known.

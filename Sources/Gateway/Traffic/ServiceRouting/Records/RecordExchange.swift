@@ -4,8 +4,12 @@ package import Determinism
 
 /// Decides which records a node fetches, keeps and passes on; `RecordDriver` makes its calls.
 ///
-/// Gossip says which version each member has. A node fetches a version that it lacks, and is silent
-/// otherwise. Call `advance(to:)` after each change.
+/// A member's tags have 512 bytes, which is too little for a list of many instances. So gossip
+/// carries only the version of that list, the member's *record*. A node fetches a version that it
+/// lacks, and is silent otherwise. It may get the record from another node than its owner, so that
+/// the owner does not have to answer the whole cluster. For example, when a member adds an instance
+/// with tags, its tag names a new version, and each node fetches that once. Call `advance(to:)`
+/// after each change.
 package struct RecordExchange: Sendable {
     package struct Fetch: Equatable, Sendable {
         package let request: RecordRequest
