@@ -55,8 +55,8 @@ package struct Participant: Sendable {
     var lostMembers = LostMembers()
     var strangers = Strangers()
     var nextReconnect: Instant?
-    /// The pause after the next question to lost members.
-    var reconnectPause: Duration
+    /// The pauses between questions to lost members.
+    var reconnectBackoff: Backoff
     /// Which node the other members know under this node's name.
     var nameOwner = NameOwner.unknown
     var claims = NameClaims()
@@ -118,7 +118,7 @@ package struct Participant: Sendable {
         table = MemberTable(local: local)
         ring = WatchRing(around: local)
         awareness = Awareness(maximumMultiplier: settings.awarenessMaxMultiplier)
-        reconnectPause = settings.reconnectInterval
+        reconnectBackoff = Backoff(settings.reconnectInterval, atMost: settings.reconnectInterval)
         probeTicker = Ticker(every: settings.probeInterval)
         gossipTicker = Ticker(every: settings.gossipNodes > 0 ? settings.gossipInterval : .zero)
         random = SplitMix64(seed: seed)

@@ -137,9 +137,9 @@ import Testing
         }
     }
 
-    @Test func `the two files that everybody shares stay two`() {
+    @Test func `the files that everybody shares are only those of time and chance`() {
         let shared = SourceTree.sources.filter { $0.target == "Determinism" }.map(\.name)
-        #expect(shared == ["Instant.swift", "SplitMix64.swift"])
+        #expect(shared == ["Backoff.swift", "Instant.swift", "SplitMix64.swift"])
     }
 
     @Test func `only the library is public`() {

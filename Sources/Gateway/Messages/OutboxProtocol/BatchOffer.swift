@@ -15,25 +15,21 @@ struct BatchOffer: Sendable {
 
 /// Fits the size of offers, and the pauses between them, to the room in a recipient's inbox.
 struct OfferPace: Sendable {
-    /// The pauses between offers to a full inbox; a reader may make room at any moment.
-    private static let pauses: ClosedRange<Duration> = .milliseconds(10) ... .seconds(1)
-
     /// The most messages of the next offer; `nil` unless the inbox was full lately.
     private(set) var limit: Int?
-    /// How long to wait if the inbox takes no message of the next offer.
-    private var pause = pauses.lowerBound
+    /// The pauses between offers to a full inbox; a reader may make room at any moment.
+    private var backoff = Backoff(.milliseconds(10), atMost: .seconds(1))
 
     /// Doubles the limit, because the inbox has taken a whole offer.
     mutating func noteConfirmation(_ limits: OutboxBatchLimits) {
         limit = limit.flatMap { 2 * $0 < limits.messagesPerCall ? 2 * $0 : nil }
-        pause = Self.pauses.lowerBound
+        backoff.reset()
     }
 
     /// Returns the pause before the next offer, which grows while the inbox takes nothing.
     mutating func noteFullInbox(afterTaking count: Int, _ limits: OutboxBatchLimits) -> Duration {
         limit = min(max(limits.messagesPerOffer, 2 * count), limits.messagesPerCall)
-        let time = count > 0 ? Self.pauses.lowerBound : pause
-        pause = min(time * 2, Self.pauses.upperBound)
-        return time
+        if count > 0 { backoff.reset() }
+        return backoff.next()
     }
 }

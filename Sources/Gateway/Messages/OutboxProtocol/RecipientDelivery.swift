@@ -64,7 +64,7 @@ struct RecipientDelivery: Sendable {
     private static let timeAlone: Duration = .milliseconds(250)
     /// How long a call may take before the member counts as not confirming.
     private static let promptTime: Duration = .seconds(5)
-    private static let longestPause: Duration = .seconds(60)
+    private static let backoff = Backoff(.seconds(1), atMost: .seconds(60))
     /// The pause while the recipient restarts, which is no failure and does not grow.
     private static let restartPause: Duration = .milliseconds(100)
     /// The pause after a failure of the journal.
@@ -125,7 +125,7 @@ struct RecipientDelivery: Sendable {
         case (.findingNextAttempt, .nextAttempt(let wait?)):
             // An earlier process has postponed the oldest message.
             if wait > .zero { lastFailure = .notConfirmed }
-            pause(for: min(wait, Self.longestPause), &context)
+            pause(for: min(wait, Self.backoff.longest), &context)
         case (.findingNextAttempt, .nextAttempt(nil)):
             phase = .finished
             guard isWoken else { return }
@@ -365,7 +365,7 @@ struct RecipientDelivery: Sendable {
     private mutating func postpone(_ message: OutboxMessage, _ context: inout DeliveryContext) {
         context.retries += 1
         lastFailure = .notConfirmed
-        let time = min(.seconds(1 << min(message.attempts, 6)), Self.longestPause)
+        let time = Self.backoff.pause(after: Int(message.attempts))
         ask(.postpone(message.number, for: time), as: .postponing(time), &context)
     }
 

@@ -6,9 +6,8 @@ import Determinism
 struct InstanceRecord: Sendable {
     /// Failures in a row after which an instance is ejected.
     private static let failuresToEject: Int = 3
-    /// The first ejection; each further one without a recovery between is twice as long.
-    private static let firstEjection: Duration = .seconds(1)
-    private static let longestEjection: Duration = .seconds(30)
+    /// The times of ejections without a recovery between them.
+    private static let ejection = Backoff(.seconds(1), atMost: .seconds(30))
     /// A silent member's instance is ejected like one that was ejected so often before.
     private static let ejectionsOfSilence: Int = 2
     /// How long response times count; after that a slow instance gets another chance.
@@ -87,7 +86,7 @@ struct InstanceRecord: Sendable {
     }
 
     private mutating func eject(at now: Instant) {
-        ejectionEnd = now + min(Self.firstEjection * (1 << min(ejections, 8)), Self.longestEjection)
+        ejectionEnd = now + Self.ejection.pause(after: ejections)
         ejections += 1
     }
 

@@ -127,7 +127,7 @@ extension Participant {
         for member in members where table[member.name] == nil {
             lostMembers.insert(member.name, at: member.endpoint, diedAt: now)
         }
-        reconnectPause = min(Self.firstPause, settings.reconnectInterval)
+        reconnectBackoff = Backoff(Self.firstPause, atMost: settings.reconnectInterval)
         nextReconnect = now
         reconnect(at: now)
         return drain()
@@ -206,7 +206,7 @@ extension Participant {
     /// Adds a random delay to the pause, so that members that lost each other at the same moment do
     /// not dial each other at the same moment.
     private mutating func scheduleReconnect(after now: Instant) {
-        nextReconnect = now + reconnectPause + random.part(of: reconnectPause / 2)
-        reconnectPause = min(reconnectPause * 2, settings.reconnectInterval)
+        let pause: Duration = reconnectBackoff.next()
+        nextReconnect = now + pause + random.part(of: pause / 2)
     }
 }

@@ -72,8 +72,7 @@ package struct LaneDialer: Equatable, Sendable {
     /// Connections that have failed since one was of use.
     var failures: Int = 0
 
-    private let firstPause: Duration
-    private let longestPause: Duration
+    private let backoff: Backoff
     private var random: SplitMix64
     private var round: Round?
     private var dials: [LaneConnectionID: Dial] = [:]
@@ -90,8 +89,7 @@ package struct LaneDialer: Equatable, Sendable {
     private var triedRelays: Set<MemberName> = []
 
     init(_ settings: LaneSettings, seed: UInt64, at now: Instant) {
-        firstPause = settings.redialAfter
-        longestPause = settings.redialAtMost
+        backoff = Backoff(settings.redialAfter, atMost: settings.redialAtMost)
         random = SplitMix64(seed: seed)
         pauseStart = now
         pauseEnd = now
@@ -273,7 +271,7 @@ package struct LaneDialer: Equatable, Sendable {
 
     /// Delays the next round; the pause doubles with each failure.
     mutating func beginPause(at now: Instant) {
-        let pause: Duration = min(firstPause * (1 << min(failures, 16)), longestPause)
+        let pause: Duration = backoff.pause(after: failures)
         failures += 1
         // Without chance, two nodes that dialled at once would do so again and again.
         pauseStart = now

@@ -21,9 +21,8 @@ final class Joins {
         var leadsBack = false
     }
 
-    /// The pause after a join in the background that reached no member; it doubles each time.
-    private static let firstPause = Duration.milliseconds(250)
-    private static let longestPause = Duration.seconds(60)
+    /// The pauses after joins in the background that reached no member.
+    private static let backoff = Backoff(.milliseconds(250), atMost: .seconds(60))
     /// Addresses whose failures are kept for `GET /status`.
     private static let shownFailures = 5
     /// Addresses of the join list that one attempt dials again.
@@ -236,11 +235,11 @@ final class Joins {
     // MARK: Joining in the background
 
     /// Joins through `addresses`, and tries again until one answers.
-    private func joinInBackground(_ addresses: [String], pause: Duration = firstPause) {
+    private func joinInBackground(_ addresses: [String], failures: Int = 0) {
         isJoining = true
         node.readiness.isDialling = true
         let attempt = JoinAttempt { [weak self] attempt in
-            self?.backgroundJoinEnded(addresses, attempt, pause: pause)
+            self?.backgroundJoinEnded(addresses, attempt, failures: failures)
         }
         join(addresses, attempt)
     }
@@ -248,7 +247,7 @@ final class Joins {
     private func backgroundJoinEnded(
         _ addresses: [String],
         _ attempt: JoinAttempt,
-        pause: Duration
+        failures: Int
     ) {
         defer { node.readiness.isDialling = false }
         guard !node.participant.isLeaving, node.readiness.nameHolder == nil else { return }
@@ -275,9 +274,10 @@ final class Joins {
         node.readiness.isIncompatible = attempt.failureKinds.values.joined().contains(
             .incompatible
         )
+        let pause: Duration = Self.backoff.pause(after: failures)
         // At the longest pause the line would fill the log with one repetition a minute.
         node.logger.log(
-            level: pause < Self.longestPause ? .info : .debug,
+            level: pause < Self.backoff.longest ? .info : .debug,
             "not joined; trying again",
             metadata: ["in": "\(pause)", "reasons": "\(reasons.joined(separator: "; "))"]
         )
@@ -285,7 +285,7 @@ final class Joins {
         let jitter = Duration.milliseconds(Int64.random(in: 0...500))
         node.loop.schedule(at: node.loop.now + pause + jitter) { [weak self] in
             guard let self, !node.participant.isLeaving else { return }
-            joinInBackground(addresses, pause: min(pause * 2, Self.longestPause))
+            joinInBackground(addresses, failures: failures + 1)
         }
     }
 

@@ -13,9 +13,6 @@ final class LaneSocket: ReadinessHandler {
     private static let readsPerTurn = 4
     /// Writes in one turn; what is left is written in the next.
     private static let writesPerTurn = 8
-    /// The shortest and the longest pause between two looks at what the peer's system has received.
-    private static let firstLook = Duration.milliseconds(2)
-    private static let lastLook = Duration.milliseconds(64)
 
     /// Whether this node has dialled the connection.
     let isDialled: Bool
@@ -36,7 +33,8 @@ final class LaneSocket: ReadinessHandler {
     private var hasSaidEnd = false
     private var offsets = FrameOffsets()
     private var look: TimerID?
-    private var nextLook = firstLook
+    /// The pauses between two looks at what the peer's system has received.
+    private var looks = Backoff(.milliseconds(2), atMost: .milliseconds(64))
 
     init(
         _ connection: consuming LaneConnection,
@@ -204,12 +202,11 @@ final class LaneSocket: ReadinessHandler {
         guard !offsets.isEmpty, peer.hasUnsent else { return }
         let outstanding = UInt64(try owned.socket.unacknowledgedBytes())
         if let frame = offsets.removeFrames(endingBy: written - min(written, outstanding)) {
-            nextLook = Self.firstLook
+            looks.reset()
             peer.sent(through: frame)
         }
         guard !offsets.isEmpty, peer.hasUnsent else { return }
-        look = loop.schedule(at: loop.now + nextLook) { [weak self] in self?.lookAgain() }
-        nextLook = min(nextLook * 2, Self.lastLook)
+        look = loop.schedule(at: loop.now + looks.next()) { [weak self] in self?.lookAgain() }
     }
 
     private func lookAgain() {

@@ -209,7 +209,7 @@ final class Acceptor: ReadinessHandler {
 
     private let socket: ListeningSocket
     private unowned var node: NodeLoop?
-    private var pause = Duration.milliseconds(5)
+    private var backoff = Backoff(.milliseconds(5), atMost: .seconds(1))
 
     init(_ socket: consuming ListeningSocket) { self.socket = socket }
 
@@ -227,7 +227,7 @@ final class Acceptor: ReadinessHandler {
         for _ in 0..<Self.acceptsPerTurn {
             do throws(Errno) {
                 guard let stream = try socket.accept() else { return }
-                pause = .milliseconds(5)
+                backoff.reset()
                 node.inbound.accept(stream)
             } catch {
                 return backOff(node)
@@ -242,11 +242,10 @@ final class Acceptor: ReadinessHandler {
     private func backOff(_ node: NodeLoop) {
         node.counters.drop("accept-failed")
         guard (try? node.loop.modify(socket.number, for: [])) != nil else { return }
-        node.loop.schedule(at: node.loop.now + pause) { [weak self] in
+        node.loop.schedule(at: node.loop.now + backoff.next()) { [weak self] in
             guard let self, let node = self.node else { return }
             try? node.loop.modify(socket.number, for: .read)
         }
-        pause = min(pause * 2, .seconds(1))
     }
 }
 

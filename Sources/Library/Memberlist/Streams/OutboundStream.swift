@@ -37,7 +37,7 @@ final class OutboundStream: ReadinessHandler {
         /// Everything is written, and the peer may close first. Can go to closing, finished.
         case lingering
         /// This side is closed, and the peer's system has not acknowledged that.
-        case closing(nextLook: Duration)
+        case closing(looks: Backoff)
         case reading
         case finished
     }
@@ -213,7 +213,7 @@ final class OutboundStream: ReadinessHandler {
 
     private func closeFirst() throws(Errno) {
         try socket.shutdownWriting()
-        phase = .closing(nextLook: .milliseconds(1))
+        phase = .closing(looks: Backoff(.milliseconds(1), atMost: .milliseconds(64)))
     }
 
     private func closeAndLook() {
@@ -246,13 +246,14 @@ final class OutboundStream: ReadinessHandler {
     ///
     /// Linux has no event for that, so this looks again after 1, 2, 4, … 64 ms.
     private func lookForAcknowledgedEnd() {
-        guard case .closing(let pause) = phase else { return }
+        guard case .closing(var looks) = phase else { return }
         do throws(Errno) {
             if try socket.endIsAcknowledged() { return finish(.success(nil)) }
         } catch {
             return finish(.failure(.lost(error)))
         }
-        phase = .closing(nextLook: min(pause * 2, .milliseconds(64)))
+        let pause: Duration = looks.next()
+        phase = .closing(looks: looks)
         schedule(at: loop.now + pause) { $0.lookForAcknowledgedEnd() }
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayAPI
 
 /// Decides when a broken connection is tried again, and when it is given up.
@@ -18,7 +19,7 @@ struct Reconnection {
     private let complain: (String) -> Void
     private var wasConnected = false
     private var brokenAt: ContinuousClock.Instant?
-    private var pause: Duration?
+    private var backoff: Backoff?
     /// The problem that `complain` was given last.
     private var reported: String?
 
@@ -38,7 +39,7 @@ struct Reconnection {
         if brokenAt != nil { complain("connected again" + (node.map { " to \($0)" } ?? "")) }
         wasConnected = true
         brokenAt = nil
-        pause = nil
+        backoff = nil
     }
 
     /// A try failed; returns when the next one is due.
@@ -64,9 +65,10 @@ struct Reconnection {
             reported = problem
         }
         brokenAt = begin
-        let wished = pause.map { $0 * 2 } ?? retry ?? pauses.lowerBound
-        let next = min(max(wished, Self.shortestPause), pauses.upperBound)
-        pause = next
+        let first: Duration = max(retry ?? pauses.lowerBound, Self.shortestPause)
+        var later: Backoff = backoff ?? Backoff(first, atMost: pauses.upperBound)
+        let next: Duration = later.next()
+        backoff = later
         let due: ContinuousClock.Instant = now + next * Double.random(in: 0.8...1)
         return min(due, end ?? due)
     }

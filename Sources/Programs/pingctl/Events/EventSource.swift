@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import Determinism
 import FoundationEssentials
 import GatewayAPI
 import Glibc
@@ -75,8 +76,7 @@ final class EventSource: WorkSource {
         let event: StreamEvent
         let variables: [String: String]
         var number: Int = 1
-        /// The pause after a failure; each further one is twice as long.
-        var pause: Duration = .seconds(1)
+        var backoff = Backoff(.seconds(1), atMost: .seconds(60))
     }
 
     private enum State {
@@ -94,7 +94,6 @@ final class EventSource: WorkSource {
 
     private static let usualAttempts: Int = 5
     private static let usualLimit: Duration = .seconds(300)
-    private static let longestPause: Duration = .seconds(60)
 
     let command: WorkerCommand
     private let attempts: Int
@@ -220,12 +219,13 @@ final class EventSource: WorkSource {
     private func postpone(_ attempt: Attempt, saying what: String) {
         let future: String =
             Signals.haveInterrupted
-            ? "the next start begins with this event" : "trying again in \(attempt.pause.text)"
+            ? "the next start begins with this event"
+            : "trying again in \(attempt.backoff.pause.text)"
         session.console.complain("\(what); \(future)")
         var next: Attempt = attempt
         next.number += 1
-        next.pause = min(attempt.pause * 2, Self.longestPause)
-        state = .pausing(next, until: .now + attempt.pause)
+        let pause: Duration = next.backoff.next()
+        state = .pausing(next, until: .now + pause)
     }
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayAPI
 import Glibc
 import Terminal
@@ -7,7 +8,6 @@ import Terminal
 /// Keeps the members in a file of another program, and has that program read it again.
 struct MemberFile {
     private static let limitBytes = 16 << 20
-    private static let longestPause = Duration.seconds(30)
     private static let commandLimit = Duration.seconds(300)
     /// The most skipped members that are reported.
     private static let namedOmissions = 5
@@ -61,12 +61,14 @@ struct MemberFile {
         _ reconnection: Reconnection
     ) throws(PingctlError) -> ExitStatus {
         var changes = try MemberChanges(query, client, reconnection, session.console)
-        // How soon a command that has failed is run again.
-        var pause: Duration?
-        while let members = try changes.next(within: pause ?? Self.longestPause) {
+        var backoff = Backoff(.seconds(1), atMost: .seconds(30))
+        var pause: Duration = backoff.longest
+        while let members = try changes.next(within: pause) {
             try update(members)
-            let hasSucceeded = try runIfOwed()
-            pause = hasSucceeded ? nil : min(pause.map { $0 * 2 } ?? .seconds(1), Self.longestPause)
+            // A command that has failed is run again without a change.
+            let hasSucceeded: Bool = try runIfOwed()
+            if hasSucceeded { backoff.reset() }
+            pause = hasSucceeded ? backoff.longest : backoff.next()
         }
         return .done
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import Determinism
 import GatewayAPI
 import JSONText
 import TextForms
@@ -116,7 +117,7 @@ struct JobSender {
 
     /// Long enough for a second holder to take over, and for the node to restart.
     private static let usualTimeout: Duration = .seconds(30)
-    private static let pauses: ClosedRange<Duration> = .milliseconds(100)...Duration.seconds(2)
+    private static let backoff = Backoff(.milliseconds(100), atMost: .seconds(2))
     /// Refusals that last until an operator or a worker acts.
     private static let lasting: Set<String> = [
         "no-holder", "too-few-holders", "queue-full", "holder-outdated",
@@ -192,19 +193,20 @@ struct JobSender {
     /// - `complain`: gets a sentence when the request is repeated.
     func post(_ upload: Upload, keySuffix: String = "", complain: (String) -> Void) -> Answer? {
         let end: ContinuousClock.Instant = .now + timeout
-        var pause: Duration = Self.pauses.lowerBound
+        var backoff: Backoff = Self.backoff
         var wasInDoubt: Bool = false
         let last: Answer? = poster.post(upload, to: target, key: key + keySuffix) {
             (answer: Answer) in
-            guard case .failure(let error) = answer.result, passes(error), .now + pause < end else {
+            guard case .failure(let error) = answer.result, passes(error),
+                .now + backoff.pause < end
+            else {
                 return nil
             }
-            if pause == Self.pauses.lowerBound {
+            if backoff.pause == backoff.first {
                 complain("\(error.problem(at: nil)); trying again for \(timeout.text) (--timeout)")
             }
             wasInDoubt = isInDoubt
-            defer { pause = min(pause * 2, Self.pauses.upperBound) }
-            return .after(pause)
+            return .after(backoff.next())
         }
         guard let last else { return nil }
         // The replay of a request of this run is no news to the user.

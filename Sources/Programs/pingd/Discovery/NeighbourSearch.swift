@@ -53,9 +53,6 @@ final class NeighbourSearch: Sendable {
 
 /// The sockets of a search, on its thread.
 private final class SearchLoop {
-    /// The first pause between two questions; each is twice as long as the last.
-    private static let firstPause = Duration.seconds(1)
-    private static let longestPause = Duration.seconds(60)
     /// Questions that are answered in one second.
     private static let answersASecond = 64
 
@@ -64,7 +61,8 @@ private final class SearchLoop {
     private let hear: @Sendable (NeighbourSearch.News) -> Void
     /// The sockets for IPv4 and for IPv6, once they are needed.
     private var sockets: [LinkFamily: LinkSockets] = [:]
-    private var pause = firstPause
+    /// The pauses between two questions.
+    private var backoff = Backoff(.seconds(1), atMost: .seconds(60))
     private var answered = (second: Int64(0), count: 0)
     private var memberships = MulticastMemberships()
     /// Whether another member has answered the last question at the port that it came from.
@@ -106,8 +104,7 @@ private final class SearchLoop {
         }
         memberships = joined
         hearsAnswers = false
-        loop.schedule(at: loop.now + pause) { [weak self] in self?.ask() }
-        pause = min(pause * 2, Self.longestPause)
+        loop.schedule(at: loop.now + backoff.next()) { [weak self] in self?.ask() }
     }
 
     private func sockets(for family: LinkFamily) throws(Errno) -> LinkSockets {

@@ -43,14 +43,13 @@ package struct DiskHealth: Sendable {
     /// A disk is slow once commits that take longer than this have taken `slowTimeLimit` in a row.
     private static let slowCommit: Duration = QueueBudget.step / 4
     private static let slowTimeLimit: Duration = QueueBudget.step * 1.2
-    /// The least time without the role; it doubles with each relapse within `memory`.
-    private static let pauses: ClosedRange<Duration> = .seconds(1) ... .seconds(60)
     private static let memory: Duration = .seconds(600)
 
     package private(set) var trouble: Trouble?
     private var slowTime: Duration = .zero
     private var since: Instant?
-    private var pause: Duration = .zero
+    /// The least time without the role; it doubles with each relapse within `memory`.
+    private var backoff = Backoff(.seconds(1), atMost: .seconds(60))
     /// The bytes of the jobs at the start of the trouble; they would come back with the role.
     private var held: Int = 0
     /// Keeps sick members that have all given up from doing so again and again.
@@ -83,7 +82,7 @@ package struct DiskHealth: Sendable {
         if let wait = commit.wait { slowTime = wait > Self.slowCommit ? slowTime + wait : .zero }
         if let trouble, otherHolders < trouble.relief {
             self.trouble = nil
-            keepsRoleUntil = now + Self.pauses.upperBound
+            keepsRoleUntil = now + backoff.longest
         } else if trouble != nil {
             if hasRecovered(commit, at: now) { trouble = nil }
         } else if keepsRoleUntil.map({ $0 <= now }) ?? true {
@@ -98,14 +97,14 @@ package struct DiskHealth: Sendable {
 
     private func hasRecovered(_ commit: Commit, at now: Instant) -> Bool {
         let time: Duration = now - (since ?? now)
-        guard commit.wait != nil, slowTime == .zero, time >= pause else { return false }
+        guard commit.wait != nil, slowTime == .zero, time >= backoff.pause else { return false }
         guard trouble == .full else { return commit.room >= Holder.callBytes }
         return commit.room >= 2 * Holder.callBytes + (time < Self.memory ? held : 0)
     }
 
     private mutating func begin(_ found: Trouble, at now: Instant) {
         let isRelapse: Bool = since.map { now - $0 < Self.memory } ?? false
-        pause = isRelapse ? min(pause * 2, Self.pauses.upperBound) : Self.pauses.lowerBound
+        if isRelapse { backoff.next() } else { backoff.reset() }
         since = now
         trouble = found
     }

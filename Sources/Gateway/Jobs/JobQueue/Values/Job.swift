@@ -214,8 +214,8 @@ package struct JobOptions: Equatable, Sendable {
     /// Between half of the longest pause and all of it, so that jobs which have failed together do
     /// not return together.
     package func pause(after attempt: Int, of id: Job.ID) -> Duration {
-        let doubled = min(backoff, Self.longestPause) * (1 << min(max(0, attempt - 1), 22))
-        let half = max(backoff, min(doubled, Self.longestPause)) / 2
+        let doubled = Backoff(backoff, atMost: Self.longestPause).pause(after: attempt - 1)
+        let half = max(backoff, doubled) / 2
         var jitter = SplitMix64(seed: UInt64(truncatingIfNeeded: id ^ id >> 64) &+ UInt64(attempt))
         return half + jitter.part(of: half)
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayCluster
 import GatewayRequests
 import HTTPServer
@@ -16,8 +17,7 @@ import Synchronization
 /// journal notes that some may be lost, and the next run tells the members.
 final class EventOutbox: Sendable {
     private static let callTimeout = Duration.seconds(10)
-    private static let shortestPause = Duration.milliseconds(500)
-    private static let longestPause = Duration.seconds(10)
+    private static let backoff = Backoff(.milliseconds(500), atMost: .seconds(10))
 
     private struct State: Sendable {
         var queue = EventQueue(identity: UInt64.random(in: .min ... .max))
@@ -122,7 +122,7 @@ final class EventOutbox: Sendable {
 
     /// Sends a batch until the member confirms it; false if the member has all, or is away.
     private func sendNext(to name: String) async -> Bool {
-        var pause = Self.shortestPause
+        var backoff: Backoff = Self.backoff
         while let batch = state.withLock({ $0.queue.nextBatch(for: name) }) {
             do throws(CallError) {
                 let timeout = Self.callTimeout
@@ -131,8 +131,7 @@ final class EventOutbox: Sendable {
                 // Version 0.1.0 knows no events.
             } catch {
                 guard error != .stopped else { return false }
-                try? await Task.sleep(for: pause)
-                pause = min(pause * 2, Self.longestPause)
+                try? await Task.sleep(for: backoff.next())
                 continue
             }
             state.withLock { state in

@@ -112,7 +112,8 @@ final class ForwardedConnections: LoopGuest {
         then finish: @escaping () -> Void,
         until isDone: @escaping () -> Bool
     ) {
-        loop.wait(until: isDone, atMost: limit, longestPause: .milliseconds(10), then: finish)
+        let backoff = Backoff(.milliseconds(5), atMost: .milliseconds(10))
+        loop.wait(until: isDone, atMost: limit, backoff: backoff, then: finish)
     }
 
     func loopEnds() {

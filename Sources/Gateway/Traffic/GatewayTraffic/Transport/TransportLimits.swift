@@ -26,19 +26,14 @@ extension EventLoop {
     func wait(
         until isDone: @escaping () -> Bool,
         atMost limit: Duration,
-        pause: Duration = .milliseconds(5),
-        longestPause: Duration = .seconds(1),
+        backoff: Backoff = Backoff(.milliseconds(5), atMost: .seconds(1)),
         then finish: @escaping () -> Void
     ) {
         guard limit > .zero, !isDone() else { return finish() }
-        schedule(at: now + pause) { [weak self] in
-            self?.wait(
-                until: isDone,
-                atMost: limit - pause,
-                pause: min(pause * 2, longestPause),
-                longestPause: longestPause,
-                then: finish
-            )
+        var later: Backoff = backoff
+        let pause: Duration = later.next()
+        schedule(at: now + pause) { [weak self, later] in
+            self?.wait(until: isDone, atMost: limit - pause, backoff: later, then: finish)
         }
     }
 }

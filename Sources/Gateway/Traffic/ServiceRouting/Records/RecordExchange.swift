@@ -40,7 +40,7 @@ package struct RecordExchange: Sendable {
     private static let unsupportedLimit: Int = 8
     /// Failed fetches after which a record is `late`.
     private static let lateAfter: Int = 3
-    private static let longestPause: Duration = .seconds(10)
+    private static let backoff = Backoff(.milliseconds(50), atMost: .seconds(10))
 
     private struct Entry: Sendable {
         var announced: RecordVersion
@@ -192,8 +192,7 @@ package struct RecordExchange: Sendable {
 
     private mutating func retry(_ member: String, _ entry: Entry, at now: Instant) {
         guard var search = searches[member] else { return }
-        let pause: Duration = .milliseconds(50 << min(search.failures, 8))
-        search.notBefore = now + min(pause, Self.longestPause)
+        search.notBefore = now + Self.backoff.pause(after: search.failures)
         search.failures = search.failures + 1
         search.unsupported = 0
         searches[member] = search
