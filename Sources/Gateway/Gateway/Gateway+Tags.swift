@@ -5,6 +5,7 @@ import GatewayAPI
 package import GatewayCluster
 import GatewayRequests
 package import GatewayTraffic
+import JSONText
 import Memberlist
 
 /// The tags of the configuration, which a reload may change.

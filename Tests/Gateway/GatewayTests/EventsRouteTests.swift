@@ -3,6 +3,7 @@
 import Foundation
 import GatewayAPI
 import Glibc
+import JSONText
 import MessageBuffers
 import Synchronization
 import TestSupport

@@ -2,6 +2,7 @@
 
 import Foundation
 import GatewayAPI
+import JSONText
 import TestSupport
 import Testing
 
@@ -146,7 +147,7 @@ import Testing
         try await run { served in
             let body: MemberBody = try served.ask("GET /members/db-1").decoded()
             #expect(body.name == "db-1" && body.state == "suspect" && !body.isSelf)
-            #expect(body.meta?["weight"] == .double(2.5))
+            #expect(body.meta?["weight"]?.text == "2.5")
             let unknown = try served.ask("GET /members/nobody")
             #expect(unknown.status == 404)
             let problem: ProblemBody = try unknown.decoded()

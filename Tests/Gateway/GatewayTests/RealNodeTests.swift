@@ -2,6 +2,7 @@
 
 import Foundation
 import GatewayAPI
+import JSONText
 import Logging
 import TestNodes
 import TestSupport

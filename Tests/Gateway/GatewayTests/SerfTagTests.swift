@@ -2,6 +2,7 @@
 
 import Foundation
 import GatewayAPI
+import JSONText
 import Serf
 import Synchronization
 import TestSupport

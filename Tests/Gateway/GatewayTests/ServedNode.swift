@@ -103,11 +103,3 @@ extension ServedNode {
         }
     }
 }
-
-extension JSONValue {
-    /// The value of a key, when this is an object that has it.
-    subscript(key: String) -> JSONValue? {
-        guard case .object(let fields) = self else { return nil }
-        return fields.first { $0.key == key }?.value
-    }
-}

@@ -68,7 +68,7 @@ package struct MemberBody: Decodable, Equatable, Sendable {
     package var isSelf: Bool
     package var incarnation: UInt32
     /// The metadata, when it is a JSON object.
-    package var meta: JSONValue?
+    package var meta: JSONTree?
     /// The metadata, at most 512 bytes, in base64.
     package var metaBase64: String
     /// The address of the member's own HTTP API, when the member announces it.

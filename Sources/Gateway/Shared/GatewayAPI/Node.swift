@@ -178,11 +178,9 @@ package struct KeysBody: APIBody {
 }
 
 /// The answer of `/meta`: this node's tags and the room they take, in bytes.
-///
-/// `MetaRoute` writes it: a `JSONValue` would not keep how the client spelt a number.
 package struct MetaBody: Decodable, Equatable, Sendable {
     /// The tags, without the reserved one.
-    package var meta: JSONValue
+    package var meta: JSONTree
     /// Size of the whole metadata.
     package var bytes: Int
     /// Bytes of the reserved tag.

@@ -2,6 +2,7 @@
 
 import GatewayAPI
 import Glibc
+import JSONText
 import ServiceRouting
 import Terminal
 import TextForms

@@ -2,6 +2,7 @@
 
 import Findings
 import GatewayAPI
+import JSONText
 
 /// `pingctl members NAME`: one member in full, from GET /members/{name}.
 enum MemberReport {

@@ -63,24 +63,19 @@ enum JSONElements {
 
     /// Whether the text is one JSON value, so that it may be pasted into a request as it is.
     static func isValue(_ text: String) -> Bool {
-        (try? JSONDecoder().decode(JSONValue.self, from: Data(text.utf8))) != nil
+        (try? JSONDecoder().decode(JSONTree.self, from: Data(text.utf8))) != nil
     }
 }
 
-extension JSONValue {
+extension JSONTree {
     /// For people: strings without quotation marks, objects as `{key=value}`.
     var plainText: String {
-        switch self {
-        case .null: "null"
-        case .bool(let value): "\(value)"
-        case .unsigned(let value): "\(value)"
-        case .negative(let value): "\(value)"
-        case .double(let value): "\(value)"
-        case .string(let value): value
-        case .array(let values): "[" + values.map(\.plainText).joined(separator: ",") + "]"
-        case .object(let fields):
-            "{" + fields.map { "\($0.key)=\($0.value.plainText)" }.joined(separator: ",") + "}"
+        if case .object(let members) = self {
+            let pairs: [String] = members.map { "\($0.key)=\($0.value.plainText)" }
+            return "{" + pairs.joined(separator: ",") + "}"
         }
+        guard let elements else { return text ?? "null" }
+        return "[" + elements.map(\.plainText).joined(separator: ",") + "]"
     }
 }
 

@@ -2,7 +2,7 @@
 
 package import Findings
 package import GatewayRequests
-import JSONText
+package import JSONText
 import Messaging
 import Reactor
 import Serf

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import JSONText
-
 /// A JSON value of metadata or a merge patch: objects by their members, other values as spelt.
 package enum JSONTree: Equatable, Sendable {
     package struct Member: Equatable, Sendable {
@@ -55,6 +53,20 @@ package enum JSONTree: Equatable, Sendable {
         guard case .other(let bytes) = self else { return nil }
         var reader = JSONReader(bytes)
         return try? reader.string()
+    }
+
+    /// The elements of an array; `nil` for any other value.
+    package var elements: [JSONTree]? {
+        guard case .other(let bytes) = self else { return nil }
+        var reader = JSONReader(bytes)
+        var elements: [JSONTree] = []
+        do throws(JSONError) {
+            try reader.enterArray()
+            while try reader.nextElement() { elements.append(try JSONTree(in: &reader)) }
+            return elements
+        } catch {
+            return nil
+        }
     }
 
     /// The value as the text of a tag: a string's characters, or a number or Boolean as spelt.
@@ -115,6 +127,35 @@ package enum JSONTree: Equatable, Sendable {
                 member.value.write(to: &json)
             }
             json.closeObject()
+        }
+    }
+}
+
+/// For the bodies that pingctl decodes. A `Decoder` hides the order of keys and the spelling of
+/// numbers, so the keys are sorted. Integers are exact from −2^63 to 2^64−1.
+extension JSONTree: Decodable {
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.singleValueContainer()
+        func spelling<Value: Decodable & CustomStringConvertible>(_: Value.Type) -> String? {
+            (try? container.decode(Value.self))?.description
+        }
+        if container.decodeNil() {
+            self = .null
+        } else if let text = try? container.decode(String.self) {
+            self = .string(text)
+        } else if let word = spelling(Bool.self) ?? spelling(UInt64.self) ?? spelling(Int64.self)
+            ?? spelling(Double.self)
+        {
+            self = .other(Array(word.utf8))
+        } else if let elements = try? container.decode([JSONTree].self) {
+            var json = JSONWriter()
+            json.openArray()
+            for element in elements { element.write(to: &json) }
+            json.closeArray()
+            self = .other(json.bytes)
+        } else {
+            let members = try container.decode([String: JSONTree].self)
+            self = .object(members.sorted { $0.key < $1.key }.map { Member(key: $0, value: $1) })
         }
     }
 }
