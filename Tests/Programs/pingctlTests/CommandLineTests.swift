@@ -18,6 +18,17 @@ import Testing
             ["mesages", "-o", "json"],
             "unknown command \"mesages\"; did you mean pingctl messages?"
         ),
+        (["nodes"], "unknown command \"nodes\"; use pingctl members"),
+        (["jobs"], "unknown command \"jobs\"; use pingctl queues, or pingctl queues jobs NAME"),
+        (
+            ["stop"],
+            "unknown command \"stop\"; use systemctl stop pingd; pingctl leave retires the host "
+                + "for good"
+        ),
+        (
+            ["members", "--tag", "a=b"],
+            "unknown option '--tag'; to choose members by a tag, use --meta KEY=VALUE"
+        ),
         (["keygen"], "unknown command \"keygen\"; use pingctl keys generate"),
         (
             ["force-leave", "x"],

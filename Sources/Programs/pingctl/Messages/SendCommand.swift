@@ -199,7 +199,8 @@ struct SendCommand: NodeCommand {
         guard let text = shortText.take() else { return }
         guard !to.isEmpty || owner != nil || job.queue != nil else {
             throw ValidationError(
-                "name the recipient with --to, or send the text to all members with --text"
+                "name the recipient with --to, or a queue with --queue, or send the text to all "
+                    + "members with --text"
             )
         }
         guard message.text == nil else {

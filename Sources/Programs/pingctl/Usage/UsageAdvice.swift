@@ -12,15 +12,19 @@ struct UsageAdvice {
         "exec": "to run a command on other members, serve it there with pingctl rpc serve",
         "force-leave": "use pingctl forget",
         "info": "use pingctl self",
+        "jobs": "use pingctl queues, or pingctl queues jobs NAME",
         "keygen": "use pingctl keys generate",
         "kv": "pingd has no key/value store; for small values use pingctl meta set KEY=VALUE",
         "logs": "use pingctl history",
         "monitor": "use pingctl events",
+        "nodes": "use pingctl members",
         "reload": "to reload the settings, use systemctl reload pingd",
+        "sites": "pingctl status lists the sites",
         "start": "the node is another program, see pingd --help",
-        "stop": "to stop the node, use pingctl leave",
+        "stop": "use systemctl stop pingd; pingctl leave retires the host for good",
         "tags": "use pingctl meta",
         "validate": "to check the settings, use pingd --check-config",
+        "version": "use pingctl --version, or pingctl self for the node's",
     ]
     /// The same for their options, and those of curl, by the names without dashes.
     private static let forOptions: [String: String] = [
@@ -28,6 +32,7 @@ struct UsageAdvice {
         "insecure": "to trust the node's certificate, pass its CA with --cacert FILE",
         "k": "to trust the node's certificate, pass its CA with --cacert FILE",
         "rpc-auth": "write the token to a file, and pass --token-file FILE",
+        "tag": "to choose members by a tag, use --meta KEY=VALUE",
         "token": "write the token to a file, and pass --token-file FILE",
         "u": "write user and password to ~/.netrc, and pass --netrc",
         "user": "write user and password to ~/.netrc, and pass --netrc",
