@@ -6818,6 +6818,9 @@ components:
           type: integer
           minimum: 0
           description: Those of them that no other reachable member has, unless it is drained too.
+        wasHolding:
+          type: boolean
+          description: After a resume, whether the node held queues before, so that nothing changed.
     Stranded:
       type: object
       required: [inbox, deadLetters, outbox]

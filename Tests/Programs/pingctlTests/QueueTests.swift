@@ -82,6 +82,7 @@ import Testing
         let drained = try node.run("queues drain", exitingWith: 2)
         #expect(drained.errors.contains("no member that holds queues has 3 jobs"))
         #expect(try node.run("queues resume").output == "resumed; this node's disk has 3 jobs\n")
+        #expect(try node.run("queues resume").output.hasPrefix("this node was not drained; "))
         for (leave, status) in [("leave --dry-run", Int32(0)), ("leave --yes", 2)] {
             let errors = try node.run(leave, exitingWith: status).errors
             #expect(errors.contains("only this node's disk has 3 jobs"))

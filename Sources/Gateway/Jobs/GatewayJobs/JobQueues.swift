@@ -131,21 +131,24 @@ package final class JobQueues: NodeFeature {
         try request.query.allow()
         try request.requireNoMembers(of: "a resume")
         guard driver != nil else { throw .noDiskForJobs }
-        _ = try client.view()
+        let wasHolding: Bool = try isHolding()
         try await announce(.holding)
-        return try await holdingResponse()
+        return try await holdingResponse(wasHolding: wasHolding)
     }
 
-    private func holdingResponse() async throws(Problem) -> Response {
+    private func isHolding() throws(Problem) -> Bool {
+        try client.view().members.holding.contains(client.access.roster.localName)
+    }
+
+    private func holdingResponse(wasHolding: Bool? = nil) async throws(Problem) -> Response {
         guard let held = await driver?.holdings() else { throw .holderUnavailable([]) }
-        let isHolding = try client.view().members.holding.contains(client.access.roster.localName)
-        return Response(
-            json: HoldingBody(
-                holding: isHolding,
-                jobs: held.jobs,
-                onlyHere: held.withoutOtherHolder
-            )
+        var body = HoldingBody(
+            holding: try isHolding(),
+            jobs: held.jobs,
+            onlyHere: held.withoutOtherHolder
         )
+        body.wasHolding = wasHolding
+        return Response(json: body)
     }
 
     private var otherHolders: Int { client.directory.otherHolders }

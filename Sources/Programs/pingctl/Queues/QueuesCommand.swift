@@ -241,7 +241,11 @@ struct ResumeQueuesCommand: NodeCommand {
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let answer = try node.askQueues("/jobs/resume", uploading: .nothing, for: HoldingBody.self)
         session.show(answer.bytes) {
-            answer.body.holding
+            guard answer.body.wasHolding != true else {
+                return "this node was not drained; to end a queue's pause, use pingctl queues "
+                    + "unpause NAME\n"
+            }
+            return answer.body.holding
                 ? "resumed; this node's disk has \(quantity(answer.body.jobs, "job"))\n" : ""
         }
         guard !answer.body.holding else { return .done }
