@@ -48,8 +48,9 @@ const doubts = () => [...status?.unchecked ?? [],
   ...doctor.verdict() === "unknown" && !doctor.isOld()
     ? ["The doctor could not check everything; see below."] : []];
 
-const isRecovering = () => root.dataset.link !== "lost"
-  && (status?.promises ?? []).some(promise => promise.state === "recovering");
+const firstRecovering = () => root.dataset.link === "lost" ? undefined
+  : (status?.promises ?? []).find(promise => promise.state === "recovering");
+const isRecovering = () => firstRecovering() !== undefined;
 
 /* The tone and the title of the banner. "All is well" needs the word of a node that still answers,
    and no word of the doctor against it. */
@@ -63,7 +64,9 @@ const headline = (wrong, missing) => {
       missing === 1 ? "One member does not answer" : `${number(missing)} members do not answer`];
   }
   if (doctor.verdict() === "wrong") return ["warning", "The doctor’s last run found a problem"];
-  if (isRecovering()) return ["unknown", "Recovering"];
+  if (isRecovering()) {
+    return ["unknown", firstRecovering().subject === "queue" ? "Waiting" : "Recovering"];
+  }
   if (doubts().length > 0) return ["unknown", "Not known"];
   if (status === null) return ["ok", "No member is missing"];
   return status.ok && (status.verdict ?? "well") === "well" ? ["ok", "All is well"]

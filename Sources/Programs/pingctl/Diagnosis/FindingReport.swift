@@ -39,7 +39,9 @@ struct FindingReport {
     mutating func add(_ verdict: Verdict, within scope: String = "", _ details: String) {
         if verdict == .unknown, let first = promises.first(where: { $0.kind == .recovering }) {
             said.insert(first.seen)
-            return page.add(first.seen, behind: "recovering: ", colour: .yellow)
+            // Jobs wait for a worker or a disk, which may never come by itself.
+            let label: String = first.subject == "queue" ? "waiting: " : "recovering: "
+            return page.add(first.seen, behind: label, colour: .yellow)
         }
         let (words, colour): (String, Table.Colour) =
             switch verdict {
