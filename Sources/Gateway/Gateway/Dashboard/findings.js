@@ -8,7 +8,8 @@ const findingList = (list, more) => {
   let most = LIMITS.findings, latest = [];
   const update = all => {
     latest = all;
-    const visible = all.slice(0, most);
+    // A button for one more finding would take its room.
+    const visible = all.length === most + 1 ? all : all.slice(0, most);
     const kept = new Set();
     for (const [index, finding] of visible.entries()) {
       let key = JSON.stringify([finding.severity, finding.code, subjectsOf(finding)]);
@@ -53,6 +54,17 @@ const sourceOf = ({ reportedBy, reportedAt }) => {
   return `reported by ${someNames(reportedBy)}${nodeTime() - time > 20000 ? ` ${ago(time)}` : ""}`;
 };
 
+/* A command that ends a sentence; a full stop at the very end could be copied with it, and goes. */
+const COMMAND = /\b((?:pingctl|systemctl) (?:(?![.,;] | at | and | or ).)+?)(?:\.?$|(?=\. ))/;
+
+const putAdvice = (element, text) => {
+  if (element.dataset.text === text) return;
+  element.dataset.text = text;
+  const parts = text.split(COMMAND);
+  element.replaceChildren(...parts.map((part, index) => index % 2 === 0 ? part
+    : make("code", { class: "mono" }, part)));
+};
+
 const makeFinding = finding => {
   const summary = make("strong"), since = make("span", { class: "since" });
   const advice = make("p", { class: "advice" }), evidence = make("ul");
@@ -69,7 +81,7 @@ const makeFinding = finding => {
   }
   return { element, update: now => {
     put(summary, shown(now.summary, 600));
-    put(advice, shown(now.advice, 600));
+    putAdvice(advice, shown(now.advice, 600));
     advice.hidden = !now.advice;
     const time = Date.parse(now.since);
     put(since, [Number.isNaN(time) ? "" : ago(time), sourceOf(now)].filter(Boolean).join(" · "));
