@@ -122,6 +122,14 @@ import Testing
         #expect(findings == ["\(severity) jobs-on-one-disk"])
     }
 
+    @Test func `missing copies wait for the member that is away, not for those that are new`() {
+        let assessment = assess { queue, facts in
+            queue.onOneDisk = 1
+            facts.changes = [("a", false, .zero), ("b", false, .zero), ("c", true, .zero)]
+        }
+        #expect(assessment.findings.first?.advice.hasPrefix("Wait for c. ") == true)
+    }
+
     @Test func `a holder that stops with jobs has a minute, unless it is the last one`() {
         #expect(found { $1.stopped = [("c", .seconds(59))] } == ["note holder-away"])
         #expect(found { $1.stopped = [("c", .seconds(60))] } == ["warning holder-away"])

@@ -197,12 +197,14 @@ struct QueueRules {
     /// The members whose restart or arrival explains that copies are missing for the moment.
     private var restarting: [String] {
         let hasTwo: Bool = facts.holding.count > 1
-        return facts.changes.filter { change in
+        let changes = facts.changes.filter { change in
             hasTwo
                 ? change.age < QueueFacts.repairTime
                 : change.isAway && change.age < QueueFacts.restartTime
         }
-        .map(\.member).sorted()
+        // Members that have merely started lately are not what is missing then.
+        let away = changes.filter(\.isAway)
+        return (away.isEmpty ? changes : away).map(\.member).sorted()
     }
 
     private var onOneDisk: [FindingBody] {
