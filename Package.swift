@@ -358,6 +358,30 @@ for target in sources + benchmarks + testing where target.type != .system {
     ]
 }
 
+/// Adds to each target the dependencies of its dependencies.
+///
+/// SwiftPM compiles a target again only if the module of a direct dependency has changed. If a type
+/// further down gets another size, the target would keep the old offsets, and crash.
+func addIndirectDependencies(to targets: [Target]) {
+    let byName = Dictionary(uniqueKeysWithValues: targets.map { ($0.name, $0) })
+    func names(in target: Target?) -> [String] {
+        (target?.dependencies ?? []).compactMap {
+            if case .byNameItem(let name, _) = $0 { name } else { nil }
+        }
+    }
+    for target in targets {
+        var all: [String] = names(in: target)
+        var next: Int = 0
+        while next < all.count {
+            let further: [String] = names(in: byName[all[next]]).filter { !all.contains($0) }
+            target.dependencies += further.map { .byName(name: $0) }
+            all += further
+            next += 1
+        }
+    }
+}
+addIndirectDependencies(to: sources + benchmarks + testing)
+
 /// The test targets that `scripts/test --targets` has chosen; nil for all.
 let chosenTests: [String]? = Context.environment["PINGD_TEST_TARGETS"]?.split(separator: ",")
     .map(String.init)
