@@ -90,6 +90,21 @@ import Testing
         #expect(!watch.isForming(roster(later: 33), at: 63_000))
     }
 
+    @Test func `a probe that was missed while the cluster formed is no trouble afterwards`() {
+        let history = MemberHistory()
+        let miss = MemberObservation("db", MemberCauseTests.missed(.unanswered), at: 1_000)
+        history.hear(.observed(miss))
+        let roster = history.members(in: .of([Member("node1"), Member("db")]))
+        var watch = MemberWatch(history: history, NodeReport(named: "node1"), at: 9_000)
+        for (formedAt, codes) in [(nil, ["unresponsive"]), (999, ["unresponsive"]), (1_000, [])]
+            as [(Int64?, [String])]
+        {
+            watch.formedAt = formedAt
+            let troubles = watch.troubles(in: roster, RosterFacts().members(of: roster.snapshot))
+            #expect(troubles.map(\.code) == codes)
+        }
+    }
+
     @Test func `it serves the members and their changes, and no route that acts`() async throws {
         let source = Source()
         let served = try ServedNode.reading(source)

@@ -8,10 +8,10 @@ import Wire
 package struct CatalogFollower: Sendable {
     /// The least time between two rounds.
     private static let pause: Duration = .milliseconds(5)
-    /// The same for each member, so that a round of a large cluster takes several changes.
+    /// The same for each member; a round costs little, but waking a thread for it does not.
     private static let pauseForMember: Duration = .milliseconds(1)
     /// Further members do not make the pause longer.
-    private static let pausingMembers: Int = 100
+    private static let pausingMembers: Int = 1_000
     /// How much longer the pause gets when rounds are slow, because the machine is overloaded.
     private static let overloadFactor: Int = 10
 

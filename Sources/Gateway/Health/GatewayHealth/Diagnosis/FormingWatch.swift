@@ -14,6 +14,7 @@ final class FormingWatch: Sendable {
         /// Milliseconds since 1970: when the first other member came, and each of the last minute.
         var first: Int64?
         var recent: [MemberName: Int64] = [:]
+        var lastForming: Int64?
     }
 
     private static let crowd: Int = 32
@@ -21,6 +22,9 @@ final class FormingWatch: Sendable {
     private static let joinTime: Int64 = 1_000
 
     private let state = Mutex(State())
+
+    /// When the cluster was last seen to form, in milliseconds since 1970.
+    var lastForming: Int64? { state.withLock(\.lastForming) }
 
     /// `now` is in milliseconds since 1970.
     func isForming(_ roster: MemberSnapshot, at now: Int64) -> Bool {
@@ -36,7 +40,9 @@ final class FormingWatch: Sendable {
             guard let first = state.first else { return false }
             let start: Int64 = max(first + Self.joinTime, now - Self.window)
             state.recent = state.recent.filter { $0.value > start }
-            return state.recent.count > Self.crowd
+            guard state.recent.count > Self.crowd else { return false }
+            state.lastForming = now
+            return true
         }
     }
 }

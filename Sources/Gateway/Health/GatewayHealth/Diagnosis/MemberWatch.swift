@@ -18,6 +18,9 @@ struct MemberWatch: Sendable {
     /// For how long silence does not refute that a member's packets arrive.
     private static let oneWayMemory: Int64 = 60_000
 
+    /// When a large cluster has finished forming, in milliseconds since 1970.
+    var formedAt: Int64?
+
     private let history: MemberHistory
     private let links: [String: LinkRecord]
     private let probeTimeout: Duration
@@ -115,6 +118,12 @@ struct MemberWatch: Sendable {
             // A member that has contradicted the others is well, and so is one that this node could
             // not reach while it stood still itself.
             guard let cause, !cause.isHearsay else { return nil }
+            // The next probe, which would refute a miss from that load, may be minutes away.
+            if cause == .unresponsive, let formedAt,
+                observations.last?.atUnixMilliseconds ?? .max <= formedAt
+            {
+                return nil
+            }
         }
         let statistics = record.map {
             LinkStatistics($0, since: start, probeTimeout: probeTimeout, at: instant)

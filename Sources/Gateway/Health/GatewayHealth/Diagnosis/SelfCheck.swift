@@ -121,27 +121,27 @@ struct SelfCheck: Sendable {
         let now = WallClock.microseconds / 1_000
         let roster = access.roster.soFar
         let members: MemberIndex = rosterFacts.members(of: roster.snapshot)
-        let troubles = MemberWatch(history: history, report, at: now).troubles(in: roster, members)
+        let isForming: Bool = forming.isForming(roster.snapshot, at: now)
+        var watch = MemberWatch(history: history, report, at: now)
+        watch.formedAt = isForming ? nil : forming.lastForming
+        let troubles = watch.troubles(in: roster, members)
         let readings = counts.now(with: report)
         let readiness = access.node.readiness
         var statistics = processFacts(report)
         statistics.age = reportAge
         statistics.add(readiness)
         statistics.knowsMembers = roster.isComplete
-        statistics.isForming = forming.isForming(roster.snapshot, at: now)
+        statistics.isForming = isForming
         statistics.hasSilentMembers = troubles.contains {
             $0.state == .alive || now - $0.since < Self.silenceMemory
         }
-        statistics.certificates = certificates.facts
-        statistics.certificateTime = Self.overdueCertificate(
-            readings,
-            statistics.certificates,
-            at: now
-        )
-        let growth: RecentCounts.Growth = recent.growth(
+        let issued: CertificateFacts = certificates.facts
+        statistics.certificates = issued
+        statistics.certificateTime = Self.overdueCertificate(readings, issued, at: now)
+        let growth = recent.growth(
             to: readings.counters,
             at: MonotonicClock.now,
-            isForming: statistics.isForming
+            isForming: isForming
         )
         let catalog: ServiceCatalog = access.roster.servicesSoFar
         statistics.traffic = trafficFacts(beside: catalog, at: now)
