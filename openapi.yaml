@@ -1627,7 +1627,7 @@ paths:
           schema: { $ref: '#/components/schemas/JobDelay' }
         - name: ttl
           in: query
-          description: The time after the delay from which a job becomes a dead letter.
+          description: After `delay` plus `ttl`, a job no longer starts; it becomes a dead letter.
           schema: { $ref: '#/components/schemas/JobLifetime' }
         - name: attempts
           in: query
