@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Measures a job queue of three nodes, a work queue of three NATS servers, and a table of PostgreSQL
-# with a standby; sourced by scripts/bench, after batches.bash. docs/benchmarks.md has the method.
+# with a standby; sourced by scripts/bench, after batches.bash. docs/benchmarks has the method.
 
 # ask_goqueues KIND OPTION...: about the three servers that were started.
 ask_goqueues() {
