@@ -16,6 +16,18 @@ import Testing
         return facts
     }
 
+    @Test func `an index that follows changes has the counts and addresses of the last state`() {
+        var index = MemberIndex(
+            (0..<200).map { MemberFacts("m\($0)", at: "x:1", .alive, since: 0) }
+        )
+        index["m0"] = MemberFacts("m0", at: "x:1", .dead, since: 0)
+        index["m1"] = MemberFacts("m1", at: "y:1", .alive, since: 0)
+        index["m2"] = nil
+        #expect(index.aliveCount == 198 && index.notable.map(\.name) == ["m0"])
+        #expect(index.alive(at: "x:1").count == 197)
+        #expect(index.alive(at: "y:1").map(\.name) == ["m1"])
+    }
+
     @Test(arguments: [FindingCode.Viewpoint.inside, .outside])
     func `a note or a service's finding does not stand for a failed or suspect member`(
         viewpoint: FindingCode.Viewpoint

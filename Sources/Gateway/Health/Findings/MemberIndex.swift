@@ -13,7 +13,8 @@ package struct MemberIndex: Sendable {
     package private(set) var aliveCount: Int = 0
     private var byName = NameMap<MemberFacts>()
     private var notableByName = NameMap<MemberFacts>()
-    private var aliveByAddress = NameMap<[MemberName]>()
+    /// A map for each address, since any number of members can announce the same one.
+    private var aliveByAddress = NameMap<NameMap<MemberName>>()
     private var servingByGroup: [MemberTags.Group: Int] = [:]
 
     package init(_ members: [MemberFacts] = []) {
@@ -42,7 +43,7 @@ package struct MemberIndex: Sendable {
     func isServing(_ name: String) -> Bool { self[name]?.isServing == true }
 
     package func alive(at address: String) -> [MemberFacts] {
-        (aliveByAddress[MemberName(address)] ?? []).compactMap { byName[$0] }
+        (aliveByAddress[MemberName(address)]?.values ?? []).compactMap { byName[$0] }
     }
 
     func servingCount(in group: MemberTags.Group) -> Int { servingByGroup[group] ?? 0 }
@@ -56,8 +57,9 @@ package struct MemberIndex: Sendable {
         guard member.state == .alive else { return }
         aliveCount += step
         let address = MemberName(member.address)
-        let others: [MemberName] = (aliveByAddress[address] ?? []).filter { $0 != name }
-        aliveByAddress[address] = step > 0 ? others + [name] : others.isEmpty ? nil : others
+        var names: NameMap<MemberName> = aliveByAddress[address] ?? NameMap()
+        names[name] = step > 0 ? name : nil
+        aliveByAddress[address] = names.isEmpty ? nil : names
         guard member.isServing else { return }
         let serving: Int = servingCount(in: member.tags.group) + step
         servingByGroup[member.tags.group] = serving == 0 ? nil : serving

@@ -175,12 +175,10 @@ extension MemberIndex {
     /// Serf's agents list a failed member by themselves, so it is not hidden here.
     package var replaced: Set<String> {
         let dead: [MemberFacts] = notable.filter { $0.state == .dead && !$0.address.isEmpty }
-        return Set(
-            dead.filter { old in
-                alive(at: old.address).contains { $0.program() == .other }
-                    && old.program() == .other
-            }.map(\.name)
-        )
+        let taken = Set<String>(dead.map(\.address)).filter { address in
+            alive(at: address).contains { $0.program() == .other }
+        }
+        return Set(dead.filter { taken.contains($0.address) && $0.program() == .other }.map(\.name))
     }
 }
 

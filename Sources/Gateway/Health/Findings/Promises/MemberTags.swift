@@ -123,9 +123,8 @@ extension MemberIndex {
     ///
     /// Without these, a look from outside would be "well" while `status` is not.
     var announcedTroubles: [String] {
-        let troubled: [String] = notable.filter { $0.state == .alive && $0.tags.hasFindings }.map(
-            \.name
-        )
+        let troubled: [String] =
+            notable.filter { $0.state == .alive && $0.tags.hasFindings }.map(\.name)
         let stopped: [String] = notable.filter { $0.tags.hasStoppedJobs }.map(\.name)
         let advice: String = "pingctl status at a member says more."
         return [

@@ -24,7 +24,7 @@ struct SelfCheck: Sendable {
         var report: NodeReport
         /// The members, former ones included.
         var roster: MemberSnapshot
-        /// The same as facts.
+        /// The facts of these members, for the rules.
         var members: MemberIndex
         var troubles: [MemberTrouble]
         var node: NodeFacts
