@@ -58,7 +58,7 @@ package final class ServiceTraffic: Sendable {
 
     // MARK: Requests
 
-    /// Chooses the instance for a new request, and watches it; throws why there is none.
+    /// Chooses and watches the instance for a new request; throws if no instance is healthy.
     func begin(on route: ServiceRoute, key: Affinity?) throws(Problem) -> ServiceRoute.Attempt {
         let resolved: ServiceRoute.Resolved =
             try route.resolve(in: roster, needsAllMembers: key?.needsAllMembers == true)
