@@ -337,7 +337,7 @@ let benchmarks: [Target] = [
 ]
 
 let embedFiles: Target =
-    .plugin(name: "EmbedFiles", capability: .buildTool(), path: "scripts/embedding")
+    .plugin(name: "EmbedFiles", capability: .buildTool(), path: "scripts/parts/embedding")
 
 /// Puts each target into the folder of its group.
 func targets(of groups: KeyValuePairs<String, [Target]>, in root: String) -> [Target] {

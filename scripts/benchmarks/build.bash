@@ -3,7 +3,7 @@
 # Builds what is measured: pingd as packaged, and the Go and C programs beside it. Sourced; sets
 # pingd (unless it is set), gogateway, gomembers, gobatches, goqueues, goserver and bareloop.
 
-source scripts/build.bash
+source scripts/parts/build.bash
 [[ -n ${pingd:-} ]] || pingd=$(release_program pingd)
 mkdir -p "$release_folder"
 gogateway=$release_folder/gogateway

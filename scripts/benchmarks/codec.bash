@@ -7,7 +7,7 @@
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-source scripts/build.bash
+source scripts/parts/build.bash
 codecbench=$(release_program codecbench)
 gopath=$(dpkg -L golang-github-hashicorp-memberlist-dev | sed -n 's#/src$##p' | head -n 1)
 GO111MODULE=off GOFLAGS='' GOPROXY=off GOPATH=$gopath \

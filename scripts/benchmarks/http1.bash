@@ -6,7 +6,7 @@
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-source scripts/build.bash
+source scripts/parts/build.bash
 http1bench=$(release_program http1bench)
 
 scratch=$(mktemp -d)

@@ -6,8 +6,8 @@
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-source scripts/build.bash
-source scripts/nodes.bash
+source scripts/parts/build.bash
+source scripts/parts/nodes.bash
 pingctl=$(release_program pingctl)
 
 ulimit -Sn "$(ulimit -Hn)"

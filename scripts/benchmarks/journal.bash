@@ -7,7 +7,7 @@
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-source scripts/build.bash
+source scripts/parts/build.bash
 journalbench=$(release_program journalbench)
 
 # On the disk of the build: what /tmp is differs from machine to machine.

@@ -8,7 +8,7 @@
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-source scripts/build.bash
+source scripts/parts/build.bash
 lanebench=$(release_program lanebench)
 
 scratch=$(mktemp -d)

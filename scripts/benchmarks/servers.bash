@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # The servers that scripts/bench compares, started and watched; sourced by it, after
-# scripts/nodes.bash. A KIND is pingd, other (another build of pingd), go
+# scripts/parts/nodes.bash. A KIND is pingd, other (another build of pingd), go
 # (scripts/benchmarks/gogateway), or nginx or loop (scripts/benchmarks/bareloop), which answer with
 # bytes that pingd has answered with before.
 #

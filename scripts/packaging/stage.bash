@@ -3,7 +3,7 @@
 # What an installation consists of, built and laid out below a folder. Sourced by scripts/install
 # and by release and deb beside it, in the root of the project.
 
-source scripts/build.bash
+source scripts/parts/build.bash
 
 # The moment that files and archives carry: that of the commit, unless it is given.
 : "${SOURCE_DATE_EPOCH:=$(git log -1 --format=%ct 2> /dev/null || echo 0)}"

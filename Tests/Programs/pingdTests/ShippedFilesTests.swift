@@ -79,7 +79,7 @@ import Testing
 @Suite(.scoped) struct SettingsPageTests {
     @Test func `the page of settings is what pingd says of itself`() throws {
         let root = Repository.root
-        let script = TestProgram(path: root.appending(path: "scripts/settings-page").path())
+        let script = TestProgram(path: root.appending(path: "scripts/renew/settings-page").path())
         let outcome = try script.run(
             ["--check", "--program", try TestProgram("pingd").path],
             environment: ["PATH": "/usr/bin:/bin"]

@@ -6,6 +6,6 @@ import Testing
 /// Every test that starts programs, one at a time in each process.
 ///
 /// They watch timers of real processes, and a machine with a dozen clusters on it keeps no time.
-/// `scripts/testing/shards.py` runs three of the nested suites at once, each in its own network.
+/// `scripts/test --peers` runs three of the nested suites at once, each in its own network.
 @Suite(.scoped, .whenAsked, .unlabelled, .serialized)
 enum RealPrograms {}

@@ -29,6 +29,7 @@ import Testing
     }
 
     @Test(.whenAsked) func `a build with a warning, or without diagnostics, is refused`() throws {
+        let builds = Repository.file("scripts/parts/build.bash").path
         let script = """
             set -euo pipefail
             cd "$1" && source "$0" && mkdir -p Sources/Planted
@@ -46,7 +47,7 @@ import Testing
             done
             """
         let outcome = try TestProgram(installed: "bash").run(
-            ["-c", script, Repository.file("scripts/build.bash").path, Temporary.folder().path],
+            ["-c", script, builds, Temporary.folder().path],
             environment: ProcessInfo.processInfo.environment,
             within: .seconds(600)
         )
@@ -73,7 +74,7 @@ import Testing
             plant scripts/shell '#!/usr/bin/env bash\necho $1'
             plant Tests/wide.sh "#!/bin/sh\\n# $(printf %099d 0)"
             touch scripts/added.py
-            plant scripts/linting/older.txt scripts/added.py
+            plant scripts/parts/linting/older.txt scripts/added.py
             """#
         let outcome = try TestProgram(installed: "bash").run(
             ["-c", script, Repository.root.path, Temporary.folder().path],
@@ -83,7 +84,7 @@ import Testing
         let accepted = ["scripts/stack/main.py", "scripts/good"].map { "\($0): accepted\n" }
         let refused = [
             "Tests/planted.py", "scripts/python", "scripts/shell", "Tests/wide.sh",
-            "scripts/linting/older.txt",
+            "scripts/parts/linting/older.txt",
         ].map { "\($0): refused\n" }
         #expect(outcome.output == (accepted + refused).joined(), "\(outcome.errors)")
     }

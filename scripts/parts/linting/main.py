@@ -8,9 +8,9 @@ from pathlib import Path
 
 # The other folders of the root were built or fetched.
 FOLDERS = [".ci", "Sources", "Tests", "docs", "scripts"]
-OLDER = Path("scripts/linting/older.txt")
+OLDER = Path("scripts/parts/linting/older.txt")
 # The number of scripts in OLDER. It is exact, so that a removed line leaves no room for a new one.
-OLDER_COUNT = 158
+OLDER_COUNT = 152
 COLUMNS = 100
 ENDINGS = {".py": "python", ".sh": "shell", ".bash": "shell"}
 INTERPRETERS = {"python": rb"#!.*\bpython", "shell": rb"#!.*\b(ba|da)?sh\b"}
@@ -62,7 +62,7 @@ def main(ruff):
     results = [
         not faults,
         passes(
-            [ruff, "check", "--quiet", "--no-cache", "--config", "scripts/linting/ruff.toml"],
+            [ruff, "check", "--quiet", "--no-cache", "--config", "scripts/parts/linting/ruff.toml"],
             [path for path in new if scripts[path] == "python"],
         ),
         passes(
