@@ -12,7 +12,7 @@ import pathlib
 import re
 import sys
 
-TESTS = pathlib.Path(__file__).resolve().parents[2] / "Tests"
+TESTS = pathlib.Path(__file__).resolve().parents[3] / "Tests"
 VECTORS = TESTS / "Vectors"
 # Longer ones make each run slow and find nothing that a short one does not.
 MOST_BYTES = 4096
