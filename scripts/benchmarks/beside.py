@@ -3,7 +3,7 @@
 
     beside.py PORT
 
-http2.bash runs this file, with the client of scripts/proxies.
+http2.bash runs this file, with the client of Tests/Campaigns/proxies.
 """
 
 import socket
@@ -11,7 +11,7 @@ import statistics
 import sys
 import time
 
-from visitors import Http2Client
+from proxies.visitors import Http2Client
 
 client = Http2Client(int(sys.argv[1]) - 1)
 # Otherwise the client's own buffer would hold seconds of the download.

@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 from hosts import APPLICATION_PORT, Hosts, Node, hosts_of, script, wait_for
-from network import Network, address
+from lab.network import Network, address
 
 NEAR, FAR = 0, 1
 ROUND_TRIP_MILLISECONDS = 80

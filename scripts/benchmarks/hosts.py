@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from cluster import UnixConnection, until
-from network import Network, address
+from kills.cluster import UnixConnection, until
+from lab.network import Network, address
 
 APPLICATION_PORT = 3000
 KEY = base64.b64encode(os.urandom(32)).decode()

@@ -16,9 +16,9 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from cluster import UnixConnection
-from fleet import Broken, Clients, Fleet, Host, Process, Result, expect, send
-from network import Network
+from kills.cluster import UnixConnection
+from deploys.fleet import Broken, Clients, Fleet, Host, Process, Result, expect, send
+from lab.network import Network
 
 PINGD, GOSERVER, MEASUREMENT, SIZE, *MORE = sys.argv[1:]
 # Of each method. A client sends its next request PAUSE after a response.

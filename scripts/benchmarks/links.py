@@ -18,9 +18,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from cluster import NO_ANSWER, UnixConnection, until
+from kills.cluster import NO_ANSWER, UnixConnection, until
 from hosts import APPLICATION_PORT, Hosts, Node, hosts_of, script, wait_for
-from network import Network, address
+from lab.network import Network, address
 
 # Each fault, with the size of its cluster.
 FAULTS = {"forgotten": 3, "cut": 3, "outward": 3, "backward": 3, "dialling": 3, "rejected": 3,

@@ -6,7 +6,7 @@
 in_network() {
     local as_root=()
     ((EUID == 0)) || as_root=(--map-root-user)
-    PATH=$PATH:/usr/sbin:/sbin PYTHONPATH=scripts/diagnosis:scripts/campaign:scripts/deploys \
+    PATH=$PATH:/usr/sbin:/sbin PYTHONPATH=Tests/Campaigns \
         unshare "${as_root[@]}" --net python3 -B "scripts/benchmarks/$1" "${@:2}"
 }
 

@@ -15,7 +15,7 @@ import sys
 from collections.abc import Iterator
 
 from hosts import APPLICATION_PORT, Hosts, hosts_of, script, wait_for
-from network import Network, address
+from lab.network import Network, address
 
 VISITOR, GATEWAY = 0, 1
 ROUND_TRIPS = (60, 300)

@@ -173,8 +173,8 @@ measure_queue-disk() {
         echo "bench: only root can mount disks, so queue-disk is left out" >&2
         return
     fi
-    PATH=$PATH:/usr/sbin:/sbin PYTHONPATH=scripts/diagnosis:scripts/campaign \
-        python3 -B scripts/diagnosis/sickness.py \
+    PATH=$PATH:/usr/sbin:/sbin PYTHONPATH=Tests/Campaigns \
+        python3 -B Tests/Campaigns/lab/sickness.py \
         unshare --net --mount python3 -B scripts/benchmarks/sick.py "$pingd"
 }
 

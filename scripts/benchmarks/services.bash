@@ -69,9 +69,9 @@ measure_deploys() {
 
 # restart_gateway KIND PROGRAM: a container then ends with the measurement, however that ends.
 restart_gateway() {
-    PATH=$PATH:/usr/sbin:/sbin PYTHONPATH=scripts/diagnosis:scripts/stack:scripts/deploys \
+    PATH=$PATH:/usr/sbin:/sbin PYTHONPATH=Tests/Campaigns \
         unshare --net --pid --mount-proc --kill-child=TERM \
-        python3 -B scripts/restarts/bench.py "$@" "$restarts"
+        python3 -B scripts/benchmarks/gateway_restarts.py "$@" "$restarts"
 }
 
 measure_restarts() {

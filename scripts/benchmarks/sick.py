@@ -15,10 +15,10 @@ import threading
 import time
 from collections.abc import Callable
 
-from cluster import NO_ANSWER
+from kills.cluster import NO_ANSWER
 from hosts import Hosts, Node, hosts_of, wait_for
-from network import Network
-from sickness import Disk
+from lab.network import Network
+from lab.sickness import Disk
 
 HOSTS = 3
 # A full disk need not refuse the first write, so jobs must flow for a while after the fault.

@@ -67,7 +67,7 @@ import Testing
                 grep -q "$1" said && echo "$1: refused"
                 rm "$1"
             }
-            plant scripts/stack/main.py 'import unused'
+            plant scripts/benchmarks/report.py 'import unused'
             plant scripts/good '#!/bin/sh\necho "$1"'
             plant Tests/planted.py 'import unused'
             plant scripts/python '#!/usr/bin/env python3\nprint(unknown)'
@@ -81,7 +81,7 @@ import Testing
             environment: ProcessInfo.processInfo.environment,
             within: .seconds(600)
         )
-        let accepted = ["scripts/stack/main.py", "scripts/good"].map { "\($0): accepted\n" }
+        let accepted = ["scripts/benchmarks/report.py", "scripts/good"].map { "\($0): accepted\n" }
         let refused = [
             "Tests/planted.py", "scripts/python", "scripts/shell", "Tests/wide.sh",
             "scripts/parts/linting/older.txt",

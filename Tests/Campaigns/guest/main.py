@@ -1,0 +1,230 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The campaign of scripts/guest, whose help describes it.
+
+Runs as root of a network namespace of its own. Exits with 1 if pingd has done harm, and with 2 if
+the control has failed, so that nothing can be said.
+"""
+
+import argparse
+import os
+import random
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+
+from kills.cluster import NO_ANSWER, until
+from guest.harm import Record, complaints, count_traffic, harms, table, traffic_of
+from guest.members import Agent, ConsulAgent, Member, Node, SerfAgent, new_key
+from lab.network import Network, address
+
+SERVERS = ("server1", "server2", "server3")
+CLIENTS = ("client1", "client2")
+GUESTS = ("guest1", "guest2")
+NAMES = SERVERS + CLIENTS + GUESTS
+# A push/pull mends what gossip has missed, and each server begins one every 30 s.
+AGREEMENT_SECONDS = 75
+# Gossip among seven members takes a second.
+GOSSIP_SECONDS = 5
+# A healthy queue is empty after two seconds.
+DRAINING_SECONDS = 20
+
+# What is done, and to or by which member.
+Step = tuple[str, str]
+
+
+def draw_round(draws: random.Random) -> Iterator[Step]:
+    """Each action once for a client and for a guest. Other steps may come before a return."""
+    waiting = [(action, names) for action in ("stop", "kill", "restart", "rotate")
+               for names in (CLIENTS, GUESTS)]
+    absent: set[str] = set()
+    while waiting or absent:
+        steps = [("join", name, ()) for name in sorted(absent)]
+        steps += [(action, name, names) for action, names in waiting for name in names
+                  if name not in absent]
+        action, name, names = draws.choice(steps)
+        if action == "join":
+            absent.remove(name)
+        else:
+            waiting.remove((action, names))
+        if action in ("stop", "kill"):
+            absent.add(name)
+        yield action, name
+
+
+class Host:
+    """A cluster of agents with its guests, and what its servers have seen."""
+
+    def __init__(self, members: dict[str, Member]) -> None:
+        self.members = members
+        self.servers: list[Agent] = [members[name] for name in SERVERS]
+        self.key = new_key()
+        # The state in which the servers must list each member.
+        self.wanted: dict[str, str] = {}
+        self.record = Record()
+        self.log_starts: list[int] = []
+
+    def begin(self) -> None:
+        """Starts all but the guests. Nothing counts until they come."""
+        for name in SERVERS:
+            self.join(name)
+        if not until(AGREEMENT_SECONDS, lambda: all(one.is_ready() for one in self.servers)):
+            raise TimeoutError("the servers have not started")
+        for name in CLIENTS:
+            self.join(name)
+        self.settle()
+        for server in self.servers:
+            count_traffic(server)
+            self.log_starts.append(server.log.stat().st_size)
+
+    def join(self, name: str) -> None:
+        self.members[name].start(self.key, self.servers[0])
+        self.wanted[name] = "alive"
+
+    def stop(self, name: str) -> None:
+        self.members[name].end(self.members[name].leave_signal)
+        self.wanted[name] = "left"
+
+    def kill(self, name: str) -> None:
+        self.members[name].end(signal.SIGKILL)
+        self.wanted[name] = "failed"
+
+    def restart(self, name: str) -> None:
+        self.stop(name)
+        self.join(name)
+
+    def rotate(self, name: str) -> None:
+        """A server stands in for a client of Consul, and for a pingd that refuses beforehand."""
+        member = self.members[name] if self.members[name].can_change_keys else self.servers[0]
+        before = self.servers[0].keys()
+        former = set().union(*before)
+        refusal = member.replace_keys(former)
+        if refusal and isinstance(member, Node) and self.servers[0].keys() == before:
+            print(f"  pingctl has changed nothing: {refusal}", flush=True)
+            refusal = self.servers[0].replace_keys(former)
+        after = self.servers[0].keys()
+        fresh = set().union(*after) - former
+        if refusal or len(fresh) != 1 or any(keys != fresh for keys in after):
+            kept = sum(bool(keys & former) for keys in after)
+            self.fault(f"{kept} of {len(after)} pools have an old key after a rotation. {refusal}")
+        self.key = min(fresh, default=self.key)
+
+    def fault(self, text: str) -> None:
+        self.record.faults.append(" ".join(text.split()))
+
+    def misjudged(self) -> list[str]:
+        return [f"{server.name} lists {name} as {states.get(name)}" for server in self.servers
+                for states in [server.states()] for name, wanted in self.wanted.items()
+                if states.get(name) != wanted]
+
+    def queued(self) -> Counter[str]:
+        return sum((Counter(server.queued()) for server in self.servers), Counter())
+
+    def settle(self) -> None:
+        """Waits until the servers agree and are quiet, and sees if they still get an event."""
+        if not until(AGREEMENT_SECONDS, lambda: not self.misjudged()):
+            self.fault(", ".join(self.misjudged()))
+        # A flood may begin only when the news has gone round.
+        time.sleep(GOSSIP_SECONDS)
+        if not until(DRAINING_SECONDS, lambda: not self.queued()):
+            depths = ", ".join(f"{count:,} in {name}" for name, count in self.queued().items())
+            self.fault(f"the servers' queues do not drain: {depths}")
+        self.record.events += 1
+        event = f"step{self.record.events}"
+        self.servers[self.record.events % len(SERVERS)].fire(event)
+        if not until(GOSSIP_SECONDS, lambda: all(one.has_event(event) for one in self.servers)):
+            self.record.late_events += 1
+
+    def take(self, step: Step) -> None:
+        known = len(self.record.faults)
+        try:
+            getattr(self, step[0])(step[1])
+            self.settle()
+        except (*NO_ANSWER, subprocess.TimeoutExpired) as error:
+            self.fault(f"no answer: {error}")
+        faults = self.record.faults
+        faults[known:] = [f"after {' '.join(step)}: {text}" for text in faults[known:]]
+
+    def read_servers(self) -> None:
+        for server, start in zip(self.servers, self.log_starts, strict=True):
+            self.record.traffic += traffic_of(server)
+            self.record.lines += complaints(server.log.read_bytes()[start:].decode("latin-1"))
+
+
+def in_both(hosts: list[Host], work: Callable[[Host], None]) -> None:
+    """Both clusters run equally long under the same load, so their counts can be compared."""
+    with ThreadPoolExecutor() as threads:
+        list(threads.map(work, hosts))
+
+
+def compare(hosts: list[Host], steps: list[Step]) -> int:
+    """Takes the steps, and returns the exit code. The second host is the control."""
+    in_both(hosts, Host.begin)
+    for step in steps:
+        print(*step, flush=True)
+        in_both(hosts, partial(Host.take, step=step))
+    in_both(hosts, Host.read_servers)
+    guest, control = (host.record for host in hosts)
+    print(*table(guest, control), sep="\n")
+    found = list(harms(guest, control))
+    for text in found:
+        print(f"HARM: {text}")
+    for text in control.faults:
+        print(f"THE CONTROL HAS FAILED: {text}")
+    return 2 if control.faults else int(bool(found))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser()
+    for program in "--pingd", "--consul", "--serf":
+        parser.add_argument(program, type=Path)
+    parser.add_argument("--rounds", type=int, default=2)
+    parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
+    options = parser.parse_args()
+    print("seed", options.seed, flush=True)
+    os.umask(0o077)
+    draws = random.Random(options.seed)
+    steps = [("join", name) for name in GUESTS]
+    steps += [step for _ in range(options.rounds) for step in draw_round(draws)]
+    network, folder = Network(0), Path(tempfile.mkdtemp(prefix="pingd-guest-"))
+
+    def member(name: str, kind: type[Member], program: Path, place: Path) -> Member:
+        number = len(network.keepers)
+        network.add_host(number)
+        return kind(name, program, address(number), network.on(number), place)
+
+    code = 0
+    for title, kind, program in (("consul", ConsulAgent, options.consul),
+                                 ("serf", SerfAgent, options.serf)):
+        if not program:
+            continue
+        print(f"Beside {title}:", flush=True)
+        hosts = [
+            Host({name: member(name, *(guest if name in GUESTS else (kind, program)), place)
+                  for name in NAMES})
+            for guest, place in [((Node, options.pingd), folder / title / "pingd"),
+                                 ((kind, program), folder / title / "control")]
+        ]
+        try:
+            code = max(code, compare(hosts, steps))
+        except TimeoutError as error:
+            print(error)
+            code = 2
+        for host in hosts:
+            for one in host.members.values():
+                one.end(signal.SIGKILL)
+    print(f"The logs are in {folder}." if code else "No harm.")
+    if not code:
+        shutil.rmtree(folder)
+    return code
+
+
+if __name__ == "__main__":
+    sys.exit(main())

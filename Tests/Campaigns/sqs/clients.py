@@ -1,0 +1,260 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What boto3 and the AWS command line get, and what the SDKs of other languages depend on."""
+
+import base64
+import contextlib
+import hashlib
+import json
+import signal
+import socket
+import subprocess
+import time
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+from urllib.error import HTTPError
+from urllib.request import Request, urlopen
+
+from sqs.nodes import TOKEN, TOOLS, Site, client, error_of, expect, wait_for
+
+UNSUPPORTED = "AWS.SimpleQueueService.UnsupportedOperation"
+
+
+def take(sqs: Any, queue: str, **parameters: object) -> dict:
+    parameters = {"WaitTimeSeconds": 20, "MessageSystemAttributeNames": ["All"]} | parameters
+    return sqs.receive_message(QueueUrl=queue, **parameters)["Messages"][0]
+
+
+def both_protocols(site: Site) -> None:
+    sqs = client(site.url(1))
+    sent = sqs.send_message(QueueUrl="mixed", MessageBody="grüß", MessageAttributes={
+        "trace": {"DataType": "String", "StringValue": "a1"}})
+    job = site.api(2, "/queues/mixed/lease", method="POST")["jobs"][0]
+    expect((job["id"], job["text"], job["attributes"], job["attempts"]),
+           (uuid.UUID(sent["MessageId"]).hex, "grüß", {"trace": "a1"}, 10_000), "the job")
+    shown = subprocess.run(
+        [site.pingd.with_name("pingctl"), "queues", "show", "mixed", sent["MessageId"], "--url",
+         "http://127.0.0.1:5101", "--token-file", site.tokens], capture_output=True, text=True)
+    expect("grüß" in shown.stdout, True, f"pingctl queues show, with {shown.stderr}")
+    site.api(2, "/queues/mixed/ack", {"tokens": [job["token"]]})
+
+    site.api(3, "/queues/mixed/jobs", {"base64": "/wA="})
+    message = take(sqs, "mixed")
+    expect((message["Body"], message["MessageAttributes"]["pingd.encoding"]["StringValue"]),
+           ("/wA=", "base64"), "bytes that are no text")
+
+    site.api(3, "/queues/limited/settings", {"attempts": 1}, "PATCH")
+    sqs.send_message(QueueUrl="limited", MessageBody="a")
+    handle = take(sqs, "limited")["ReceiptHandle"]
+    sqs.change_message_visibility(QueueUrl="limited", ReceiptHandle=handle, VisibilityTimeout=0)
+    expect(site.api(1, "/queues/limited")["dead"], 1, "dead letters by the queue's attempts")
+
+
+def visibility(site: Site) -> None:
+    sqs = client(site.url(2))
+    queue = sqs.create_queue(QueueName="slow", Attributes={
+        "VisibilityTimeout": "1", "ReceiveMessageWaitTimeSeconds": "20"})["QueueUrl"]
+    sqs.send_message(QueueUrl=queue, MessageBody="a", DelaySeconds=1)
+    # Only the queue's own wait outlasts the delay.
+    first = sqs.receive_message(QueueUrl=queue)["Messages"][0]
+    for count in "234":
+        message = take(sqs, queue)
+        expect(message["Attributes"]["ApproximateReceiveCount"], count, "the receive count")
+    expect(error_of(sqs.change_message_visibility, QueueUrl=queue, VisibilityTimeout=5,
+                    ReceiptHandle=first["ReceiptHandle"]),
+           "AWS.SimpleQueueService.MessageNotInflight", "an old handle")
+    sqs.delete_message(QueueUrl=queue, ReceiptHandle=message["ReceiptHandle"])
+    expect(sqs.receive_message(QueueUrl=queue, WaitTimeSeconds=2).get("Messages"), None, "the rest")
+
+
+def repeated_send(site: Site) -> None:
+    ids = set()
+    for number in (1, 2, 3):
+        sqs = client(site.url(number))
+        sqs.meta.events.register("before-send", lambda request, **_: request.headers.update(
+            {"amz-sdk-invocation-id": "the-same"}))
+        ids.add(sqs.send_message(QueueUrl="once", MessageBody="a")["MessageId"])
+    sqs.send_message(QueueUrl="once", MessageBody="b")
+    expect((len(ids), site.api(1, "/queues/once")["waiting"]), (1, 2), "ids and jobs")
+
+
+def limits(site: Site) -> None:
+    sqs = client(site.url(1))
+    largest = "ü" * (1 << 19)
+    sqs.send_message(QueueUrl="large", MessageBody=largest)
+    message = take(sqs, "large")
+    expect((message["Body"] == largest, message["MD5OfBody"]),
+           (True, hashlib.md5(largest.encode()).hexdigest()), "the largest body")
+    half = [{"Id": name, "MessageBody": "a" * 600_000} for name in "ab"]
+    big = {"a": {"DataType": "Binary", "BinaryValue": bytes(50_000)}}
+    send, create = sqs.send_message, sqs.create_queue
+    for code, action, parameters in [
+        ("InvalidParameterValue", send, {"MessageBody": largest + "a"}),
+        ("InvalidParameterValue", send, {"MessageBody": "a", "MessageAttributes": big}),
+        ("InvalidMessageContents", send, {"MessageBody": "a\x00"}),
+        ("InvalidMessageContents", send, {"MessageBody": "a\uffff"}),
+        ("AWS.SimpleQueueService.BatchRequestTooLong", sqs.send_message_batch, {"Entries": half}),
+        (UNSUPPORTED, send, {"MessageBody": "a", "MessageGroupId": "g"}),
+        (UNSUPPORTED, sqs.tag_queue, {"Tags": {"a": "b"}}),
+        (UNSUPPORTED, sqs.set_queue_attributes, {"Attributes": {"RedrivePolicy": "{}"}}),
+        (UNSUPPORTED, create, {"QueueName": "refused.fifo"}),
+        (UNSUPPORTED, create, {"QueueName": "refused", "Attributes": {"FifoQueue": "true"}}),
+        (UNSUPPORTED, create, {"QueueName": "refused", "tags": {"a": "b"}}),
+    ]:
+        place = {} if action == create else {"QueueUrl": "refused"}
+        expect(error_of(action, **place, **parameters), code, str(parameters)[:80])
+    expect([queue for queue in site.api(1, "/queues")["queues"] if "refused" in queue["name"]], [],
+           "what refused requests have stored")
+    try:
+        urlopen(Request(site.url(1), b"Action=ListQueues&Version=2012-11-05"), timeout=60)
+    except HTTPError as error:
+        expect(b"only the JSON protocol" in error.read(), True, "the error for Query")
+    else:
+        expect(200, 400, "the status for Query")
+
+
+def strangers_bodies(site: Site) -> None:
+    """Clients without a token begin large bodies, and never finish them."""
+    head = ("POST / HTTP/1.1\r\nHost: localhost\r\nX-Amz-Target: AmazonSQS.SendMessage\r\n"
+            "Authorization: AWS4-HMAC-SHA256 Credential=a/20260101/r/sqs/aws4_request, "
+            f"SignedHeaders=host;x-amz-date;x-amz-target, Signature={'0' * 64}\r\n"
+            "X-Amz-Date: 20260101T000000Z\r\nExpect: 100-continue\r\n"
+            f"Content-Length: {2 << 20}\r\n\r\n")
+    sqs = client(site.url(1))
+    with contextlib.ExitStack() as stack:
+        statuses = []
+        for _ in range(70):
+            stranger = stack.enter_context(socket.create_connection(("127.0.0.1", 5201), 60))
+            stranger.sendall(head.encode())
+            statuses.append(stranger.recv(100).split()[1])
+        expect(statuses, [b"100"] * 64 + [b"503"] * 6, "the statuses")
+        sqs.send_message(QueueUrl="large", MessageBody="small")
+    large = {"QueueUrl": "large", "MessageBody": "a" * 99_999}
+    wait_for("room", lambda: not error_of(sqs.send_message, **large))
+
+
+def access(site: Site) -> None:
+    worker, reader = "token-of-one-queue-0123456789", "token-that-reads-0123456789"
+    site.tokens.write_text(f"{TOKEN}\n{worker} queue=own\n{reader} read\n")
+    site.processes["n1"].send_signal(signal.SIGHUP)
+    own, reads = client(site.url(1), worker), client(site.url(1), reader)
+    wait_for("the reload", lambda: error_of(reads.list_queues) is None)
+    client(site.url(1)).create_queue(QueueName="other")
+    queue = own.create_queue(QueueName="own")["QueueUrl"]
+    expect(own.list_queues()["QueueUrls"], [queue], "the queues of a token")
+    for action, parameters in [
+        (own.send_message, {"QueueUrl": "other", "MessageBody": "a"}),
+        (own.purge_queue, {"QueueUrl": queue}), (own.delete_queue, {"QueueUrl": queue}),
+        (reads.receive_message, {"QueueUrl": queue}), (reads.create_queue, {"QueueName": "new"}),
+    ]:
+        expect(error_of(action, **parameters), "AccessDenied", action.__name__)
+    expect(error_of(client(site.url(1), "wrong").list_queues), "SignatureDoesNotMatch", "wrong key")
+
+    # A recorded signature is good for no other body, and for no other action.
+    purge = {"X-Amz-Target": "AmazonSQS.PurgeQueue"}
+    for change in (lambda request: setattr(request, "body", request.body.replace(b"own", b"owl")),
+                   lambda request: request.headers.update(purge)):
+        forger = client(site.url(1))
+        forger.meta.events.register(
+            "before-send", lambda request, change=change, **_: change(request))
+        expect(error_of(forger.receive_message, QueueUrl=queue), "SignatureDoesNotMatch", "forged")
+
+    with ThreadPoolExecutor() as pool:
+        poll = pool.submit(error_of, own.receive_message, QueueUrl=queue, WaitTimeSeconds=20)
+        wait_for("the poll", lambda: site.api(1, "/queues/own")["workers"])
+        site.tokens.write_text(TOKEN + "\n")
+        site.processes["n1"].send_signal(signal.SIGHUP)
+        wait_for("the reload", lambda: error_of(reads.list_queues))
+        site.api(2, "/queues/own/jobs", {"text": "a"})
+        expect(poll.result(), "SignatureDoesNotMatch", "a poll whose token was taken away")
+    expect(take(client(site.url(1)), queue)["Attributes"]["ApproximateReceiveCount"], "1", "count")
+    log = (site.folder / "n1.log").read_text()
+    expect(("a token was refused" in log, "0123456789" in log), (True, False), "the log")
+
+
+def command_line(site: Site) -> None:
+    def aws(*words: str) -> dict:
+        run = subprocess.run([TOOLS / "aws", "--endpoint-url", site.url(3), "sqs", *words],
+                             capture_output=True, check=True)
+        return json.loads(run.stdout or "{}")
+    queue = ["--queue-url", aws("create-queue", "--queue-name", "shell")["QueueUrl"]]
+    aws("send-message", *queue, "--message-body", "teapot")
+    message = aws("receive-message", *queue)["Messages"][0]
+    expect(message["Body"], "teapot", "the body")
+    aws("delete-message", *queue, "--receipt-handle", message["ReceiptHandle"])
+    expect(site.api(1, "/queues/shell")["running"], 0, "running jobs")
+
+
+def over_tls(site: Site) -> None:
+    pem = site.folder / "node.pem"
+    pem.touch(0o600)
+    pem.write_bytes(subprocess.run(
+        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+         "-nodes", "-subj", "/CN=node", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "-"],
+        capture_output=True, check=True).stdout)
+    site.start(5, "--no-jobs", "--http-tls-cert", pem, "--http-tls-key", pem)
+    site.wait_for_members(1, 2, 3, 1)
+    url = site.url(5).replace("http", "https")
+    sqs = client(url, verify=str(pem))
+    queue = sqs.create_queue(QueueName="secret")["QueueUrl"]
+    expect(queue, f"{url}/000000000000/secret", "the URL")
+    sqs.send_message(QueueUrl=queue, MessageBody="a", MessageAttributes={
+        "key": {"DataType": "Binary.key", "BinaryValue": base64.b64decode("/wA=")}})
+    expect(take(sqs, queue, MessageAttributeNames=["All"])["MessageAttributes"],
+           {"key": {"DataType": "Binary.key", "BinaryValue": b"\xff\0"}}, "the attributes")
+    site.end("n5", signal.SIGTERM)
+
+
+def polls_without_holders(site: Site) -> None:
+    """Both holders freeze, and then the node that is asked stops."""
+    holders = site.api(1, "/queues/frozen")["holders"]
+    number = next(number for number in (1, 2, 3) if f"n{number}" not in holders)
+    sqs = client(site.url(number))
+    for name in holders:
+        site.processes[name].send_signal(signal.SIGSTOP)
+    end = time.monotonic() + 8
+    while time.monotonic() < end:
+        expect(error_of(sqs.receive_message, QueueUrl="frozen", WaitTimeSeconds=1), None, "a poll")
+    for name in holders:
+        site.processes[name].send_signal(signal.SIGCONT)
+    site.wait_for_members(1, 2, 3)
+    with ThreadPoolExecutor() as pool:
+        poll = pool.submit(error_of, sqs.receive_message, QueueUrl="last", WaitTimeSeconds=20)
+        wait_for("the poll", lambda: site.api(number, "/queues/last")["workers"])
+        site.end(f"n{number}", signal.SIGTERM)
+        expect(poll.result(), None, "a poll at a node that stops")
+    site.start(number)
+    site.wait_for_members(1, 2, 3)
+
+
+def start_without_holders(site: Site) -> None:
+    """What a framework calls before its first send works wherever that send does."""
+    holders = [int(name[1:]) for name in site.api(1, "/queues/orphan")["holders"]]
+    number = 6 - sum(holders)
+    sqs = client(site.url(number))
+    for holder in holders:
+        site.end(f"n{holder}", signal.SIGTERM)
+    url = f"{site.url(number)}/000000000000/orphan"
+    responses = [
+        sqs.list_queues(), sqs.get_queue_url(QueueName="orphan"),
+        sqs.create_queue(QueueName="orphan", Attributes={"MaximumMessageSize": "262144"}),
+        sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])]
+    facts = [response["ResponseMetadata"] for response in responses]
+    expect(["pingd-incomplete" in each["HTTPHeaders"] for each in facts[1:]], [True] * 3, "doubts")
+    expect(len({uuid.UUID(each["RequestId"]) for each in facts}), 4, "different request ids")
+    expect(error_of(sqs.send_message, QueueUrl=url, MessageBody="x"), None, "the send")
+    for holder in holders:
+        site.start(holder)
+    site.wait_for_members(1, 2, 3)
+
+
+def behind_a_proxy(site: Site) -> None:
+    sqs = client(site.url(1))
+    sqs.meta.events.register(
+        "before-send", lambda request, **_: request.headers.update({"X-Forwarded-Proto": "https"}))
+    expect(sqs.create_queue(QueueName="proxied")["QueueUrl"],
+           site.url(1).replace("http", "https") + "/000000000000/proxied", "the URL")
+
+
+SCENARIOS = [both_protocols, visibility, repeated_send, limits, strangers_bodies, access,
+             command_line, over_tls, polls_without_holders, start_without_holders, behind_a_proxy]

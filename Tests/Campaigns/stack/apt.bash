@@ -1,0 +1,41 @@
+#!/bin/bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# Stands for apt on a host of the campaign. The files of Debian's packages are in /usr already, so
+# this does only what their installation scripts do. /srv/programs has the pingd to install,
+# and its unit.
+set -euo pipefail
+
+install_pingd() {
+    local former
+    former=$(readlink /usr/bin/pingd || true)
+    ln -sf "$(realpath /srv/programs/pingd)" /usr/bin/pingd
+    install -m 644 "$(realpath /srv/programs/pingd).service" /usr/lib/systemd/system/pingd.service
+    install -m 644 /srv/packaging/pingd.socket /usr/lib/systemd/system
+    install -D -m 644 -t /usr/share/pingd /srv/packaging/pingd.rules.yml
+    mkdir -p /etc/pingd
+    rm -f /usr/sbin/policy-rc.d
+    sh /srv/packaging/debian/pingd.postinst configure "$former"
+}
+
+install_postgresql() {
+    useradd --system --create-home --home-dir /var/lib/postgresql postgres
+    pg_createcluster "$(basename -a /usr/lib/postgresql/* | sort -n | tail -n 1)" main
+    systemctl enable --now postgresql
+}
+
+install_prometheus() {
+    useradd --system --create-home --home-dir /var/lib/prometheus prometheus
+    mkdir -p /etc/prometheus /etc/default
+    touch /etc/default/prometheus
+    systemctl enable prometheus
+}
+
+for word in "$@"; do
+    case $word in
+        ./pingd_*) install_pingd ;;
+        ./pingctl_*) ln -sf /srv/programs/pingctl /usr/bin/pingctl ;;
+        postgresql) install_postgresql ;;
+        prometheus) install_prometheus ;;
+    esac
+done

@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The programs and units that apt.bash installs: the present ones, and those of a release."""
+
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+REPOSITORY = Path(__file__).resolve().parents[3]
+UNIT = "scripts/packaging/pingd.service"
+# The commit of each release, which has its unit.
+RELEASES = {"0.5.0": "a8b38ac", "0.6.0": "b47e35fc"}
+
+
+def library_folders(programs: list[Path]) -> set[Path]:
+    """Where debug builds find Swift's runtime, if that is outside /usr."""
+    paths = re.findall(r"=> (/\S+)", subprocess.check_output(["ldd", *programs], text=True))
+    return {Path(path).parent for path in paths if not Path(path).resolve().is_relative_to("/usr")}
+
+
+def release_of(program: Path) -> str:
+    """The commit of a release still has -dev in its version."""
+    version = subprocess.check_output([program, "--version"], text=True).strip()
+    if (release := version.removesuffix("-dev")) not in RELEASES:
+        sys.exit(f"soak: {program} is {version}, but must be {' or '.join(RELEASES)}")
+    return release
+
+
+class Packages:
+    """Fills the folder that the hosts see as /srv. `old` is the pingd of a release."""
+
+    def __init__(self, folder: Path, programs: Path, old: Path | None) -> None:
+        self.folder = folder / "srv/programs"
+        self.release = release_of(old) if old else None
+        shutil.copytree(REPOSITORY / "scripts/packaging", folder / "srv/packaging")
+        self.folder.mkdir()
+        sources = {"pingctl": programs / "pingctl", "pingd-new": programs / "pingd"}
+        shutil.copy(REPOSITORY / UNIT, self.folder / "pingd-new.service")
+        if old and self.release:
+            sources["pingd-old"] = old
+            (self.folder / "pingd-old.service").write_bytes(subprocess.check_output(
+                ["git", "show", f"{RELEASES[self.release]}:{UNIT}"], cwd=REPOSITORY))
+        for name, source in sources.items():
+            shutil.copy(source, self.folder / name)
+        self.libraries = library_folders(list(sources.values()))
+        self.offer("pingd-old" if old else "pingd-new")
+
+    def offer(self, program: str) -> None:
+        """Chooses the program that the package installs from now on."""
+        (self.folder / "pingd").unlink(missing_ok=True)
+        (self.folder / "pingd").symlink_to(program)
