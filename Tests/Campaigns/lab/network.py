@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Hosts around a router that drops, rejects, loses and delays their packets.
 
-The router is the network namespace of this process, which must be a new one.
+The router is the network namespace of this process, which must be a new one. Its own address is
+ROUTER.
 """
 
 import contextlib
@@ -17,6 +18,8 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+ROUTER = "10.77.0.1"
+CLONE_NEWNET = 0x40000000
 TUNSETIFF = 0x400454CA
 TUNSETOFFLOAD = 0x400454D0
 # IFF_TUN, IFF_NO_PI and IFF_VNET_HDR; TUN_F_CSUM and TUN_F_TSO4. One read then takes up to 64 KiB
@@ -43,12 +46,19 @@ def enter(namespace: int) -> None:
         raise OSError(ctypes.get_errno(), "setns")
 
 
+def enter_new_network() -> None:
+    """For a process that is to be the router of a network, beside others that are."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
+        raise OSError(ctypes.get_errno(), "unshare")
+
+
 class Network:
     """Each host's namespace lives as long as a process that ends with this one."""
 
     def __init__(self, hosts: int) -> None:
         for setting, value in [("ip_forward", 1), ("icmp_ratelimit", 0), ("conf/all/rp_filter", 0)]:
             Path("/proc/sys/net/ipv4", setting).write_text(str(value))
+        run(["ip", "-batch", "-"], ["link set lo up"])
         self.keepers: list[subprocess.Popen[bytes]] = []
         self.rules: dict[str, list[str]] = {}
         self.lock = threading.Lock()
@@ -104,10 +114,22 @@ class Network:
         """Saves CPU time in transfers. The effects `loss` and `size` are then wrong for TCP."""
         self.ip(host, "link set eth0 gso_max_segs 65535")
 
-    def limit_rate(self, host: int, megabits: int, queue_milliseconds: int) -> None:
+    def limit_rate(self, host: int, kilobits: int, queue_milliseconds: int,
+                   burst: str = "32k") -> None:
         """Limits what a host receives. The router drops packets that would wait longer."""
-        limit = f"rate {megabits}mbit burst 32k latency {queue_milliseconds}ms"
+        limit = f"rate {kilobits}kbit burst {burst} latency {queue_milliseconds}ms"
         run(["tc", "-batch", "-"], [f"qdisc replace dev port{host} root tbf {limit}"])
+
+    def lift_limit(self, host: int) -> None:
+        run(["tc", "-batch", "-"], [f"qdisc delete dev port{host} root"])
+
+    def separate(self, hosts: set[int]) -> None:
+        """From now on these hosts reach only each other. An empty set ends that."""
+        group = f"{{ {', '.join(map(address, sorted(hosts)))} }}"
+        rules = [f"ip saddr {group} ip daddr != {group}", f"ip saddr != {group} ip daddr {group}"]
+        with self.lock:
+            self.rules["separation"] = [f'iifname "port*" {rule} drop' for rule in rules if hosts]
+            self.apply()
 
     def forget_connections(self, name: str, host: int, peer: int) -> None:
         """Drops the packets of the open connections, like a firewall that has lost its table."""
