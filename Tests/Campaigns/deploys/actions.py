@@ -14,8 +14,10 @@ from pathlib import Path
 
 from deploys.application import CRASHED_CODE, KILLED_CODE, Behaviour
 from deploys.checker import LEAST_SAMPLE, Arrival, Episode, Period
-from kills.cluster import UnixConnection
-from deploys.fleet import PROXY, Broken, Host, Process, Result, expect, send
+from deploys.fleet import PROXY, Host, Result, expect_healthy, send
+from lab.node import UnixConnection
+from lab.waiting import Broken, expect
+from lab.workspace import Process
 
 UNIT_PORT = 3000
 
@@ -31,7 +33,7 @@ class Service:
 
     def __init__(self, front: Host, hosts: list[Host], has_data: bool, seed: str) -> None:
         self.front, self.hosts, self.has_data = front, hosts, has_data
-        self.folder = front.fleet.folder
+        self.folder = front.space.folder
         self.chance = random.Random(seed)
         self.numbers = itertools.count(1)
         self.episode = Episode([])
@@ -50,7 +52,7 @@ class Service:
 
     def expect_whole(self) -> None:
         for version in self.versions.values():
-            version.process.expect_healthy()
+            expect_healthy(version.process)
         self.front.expect_instances([version.name for version in self.versions.values()])
 
     def expect_gone(self, version: Version, code: int) -> None:
@@ -118,7 +120,7 @@ class Service:
 
     def replace_by_unit_and_back(self, host: Host) -> None:
         name, options, command = self.draw()
-        unit = host.start(name, ["env", f"PORT={UNIT_PORT}", *command])
+        unit = host.start_beside(name, ["env", f"PORT={UNIT_PORT}", *command])
         host.services("add", f"api/{name}", f"http://127.0.0.1:{UNIT_PORT}", "--replace",
                       "--tag", name, *options)
         self.episode.drains.append(Period(self.versions[host].name, time.monotonic(), math.inf))
@@ -158,16 +160,16 @@ class Service:
 
     def reload(self, host: Host) -> None:
         for each in (host, self.front):
-            each.node.send_signal(signal.SIGHUP)
+            each.send(signal.SIGHUP)
         time.sleep(1)
 
     def restart_node(self, host: Host) -> None:
-        host.node.terminate()
-        host.node.expect_end(0)
+        host.process.terminate()
+        host.process.expect_end(0)
         host.start_node()
 
     def kill_node(self, host: Host) -> None:
-        self.crash(host, host.node)
+        self.crash(host, host.process)
         time.sleep(self.chance.uniform(0, 2))
         host.start_node()
 

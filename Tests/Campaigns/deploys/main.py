@@ -1,28 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The campaign of scripts/soak --deploys: drawn applications and actions under steady requests.
-
-Runs as root of a network namespace of its own. Four clusters run at once, two with --data-dir. They
-share one round of all actions, and then draw further ones until the time is over.
-"""
+"""Runs drawn actions in four clusters at once, and checks what the clients saw of each."""
 
 import argparse
-import contextlib
 import itertools
-import multiprocessing
 import os
 import random
-import shutil
-import signal
-import sys
-import tempfile
 import time
 from collections.abc import Callable, Iterator
-from pathlib import Path
+from functools import partial
 
 from deploys.actions import ACTIONS, Service
 from deploys.checker import Episode, violations
-from deploys.fleet import Broken, Clients, Fleet, Host, expect
+from deploys.fleet import Clients, Host, start_hosts
+from lab.campaign import in_processes
 from lab.network import Network
+from lab.waiting import Broken, expect
+from lab.workspace import workspace
 
 CLUSTERS, INSTANCES = 4, 3
 SHOWN_VIOLATIONS = 5
@@ -57,56 +50,26 @@ def run_episode(service: Service, action: Action) -> list[str]:
 
 def run_cluster(number: int, network: Network, options: argparse.Namespace) -> None:
     end = time.monotonic() + options.minutes * 60
-    folder = Path(tempfile.mkdtemp(prefix="pingd-deploys-"))
     has_data, first = number % 2 == 1, number * (INSTANCES + 1)
     name = f"cluster {number}" + ("+data" if has_data else "")
     episodes = requests = excused = 0
-    with contextlib.closing(Fleet(network, options.programs / "pingd", folder)) as fleet:
-        try:
-            front, *hosts = fleet.start(range(first, first + INSTANCES + 1), has_data)
-            service = Service(front, hosts, has_data, f"{options.seed} {number}")
-            service.expect_whole()
-            for episodes, action in enumerate(draw_actions(options.seed, number, end), 1):
-                # How much an episode draws can depend on timing; the next one must not.
-                service.chance.seed(f"{options.seed} {number} {episodes}")
-                if found := run_episode(service, action):
-                    raise Broken(f"({', '.join(service.episode.words)}), {len(found)} times:\n  "
-                                 + "\n  ".join(found[:SHOWN_VIOLATIONS]))
-                requests += len(service.episode.results)
-                excused += sum(result.status != 200 for result in service.episode.results)
-        except Broken as error:
-            sys.exit(f"{name}: BROKEN in episode {episodes} {error}\n  The logs are in {folder}")
-        except KeyboardInterrupt:
-            pass
+    with workspace("deploys") as space:
+        front, *hosts = start_hosts(space, network, options.pingd,
+                                    range(first, first + INSTANCES + 1), has_data)
+        service = Service(front, hosts, has_data, f"{options.seed} {number}")
+        service.expect_whole()
+        for episodes, action in enumerate(draw_actions(options.seed, number, end), 1):
+            # How much an episode draws can depend on timing; the next one must not.
+            service.chance.seed(f"{options.seed} {number} {episodes}")
+            if found := run_episode(service, action):
+                raise Broken(f"{name} in episode {episodes} ({', '.join(service.episode.words)}), "
+                             f"{len(found)} times:\n  " + "\n  ".join(found[:SHOWN_VIOLATIONS]))
+            requests += len(service.episode.results)
+            excused += sum(result.status != 200 for result in service.episode.results)
     print(f"{name}: {episodes} episodes, {requests} requests; {excused} met a crash or a drawn 500")
-    shutil.rmtree(folder)
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--programs", type=Path, required=True)
-    parser.add_argument("--minutes", type=float, required=True)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
-    options = parser.parse_args()
-    print("seed", options.seed, flush=True)
-    # Each run then ends its processes.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+def run(options: argparse.Namespace) -> int:
     network = Network(CLUSTERS * (INSTANCES + 1))
-    context = multiprocessing.get_context("fork")
-    runs = [context.Process(target=run_cluster, args=(number, network, options))
-            for number in range(CLUSTERS)]
-    for run in runs:
-        run.start()
-    try:
-        for run in runs:
-            run.join()
-    except KeyboardInterrupt:
-        for run in runs:
-            run.join(1)
-            run.terminate()
-        return 130
-    return 1 if any(run.exitcode for run in runs) else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    return in_processes(partial(run_cluster, number, network, options)
+                        for number in range(CLUSTERS))

@@ -3,15 +3,20 @@
 
 import argparse
 import base64
+import contextlib
 import json
+import shutil
 import signal
 import subprocess
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from lab import REPOSITORY
+from lab.campaign import part
 from lab.network import Network, address
+from lab.node import Node
+from lab.workspace import Workspace
 
 MOST_MEMBERS = 6
 DRAWS_AT_ONCE = 5
@@ -27,35 +32,27 @@ OTHER_FLAGS = {
 class Draw:
     """One cluster, in the network namespace of this process."""
 
-    def __init__(self, programs: Path, folder: Path, members: int) -> None:
-        self.programs, self.folder = programs, folder
-        self.network = Network(members)
-        self.nodes: dict[int, subprocess.Popen[bytes]] = {}
+    def __init__(self, space: Workspace, pingd: Path, members: int) -> None:
+        self.folder, self.network = space.folder, Network(members)
+        self.nodes = [Node(space, pingd, f"n{host}", f"{address(host)}:7946",
+                           before=self.network.on(host), port=8946) for host in range(members)]
         self.asking: subprocess.Popen[bytes] | None = None
         self.asker = 0
 
     def start(self, host: int, fault: str = "") -> None:
         flags = {**USUAL_FLAGS, fault: OTHER_FLAGS.get(fault, [])}
-        words = ["--name", f"n{host}", "--bind", f"{address(host)}:7946"]
-        words += ["--join", ",".join(address(seed) for seed in range(3))]
-        words += [word for flag in flags.values() for word in flag]
-        # The node ends with this process, however that ends.
-        program = ["setpriv", "--pdeathsig", "KILL", str(self.programs / "pingd")]
-        with (self.folder / f"n{host}.log").open("ab") as log:
-            command = [*self.network.on(host), *program, *words]
-            self.nodes[host] = subprocess.Popen(command, stdout=log, stderr=log)
-
-    def end(self, host: int, how: signal.Signals = signal.SIGKILL) -> None:
-        self.nodes[host].send_signal(how)
-        if how == signal.SIGKILL:
-            self.nodes[host].wait()
+        self.nodes[host].flags = ["--join", ",".join(address(seed) for seed in range(3)),
+                                  *(word for flag in flags.values() for word in flag)]
+        self.nodes[host].start()
 
     def begin(self, fault: str, host: int) -> None:
         if fault == "address-lost":
             self.network.take_address(host)
             return
-        signals = {"stopped": signal.SIGSTOP, "leave": signal.SIGTERM}
-        self.end(host, signals.get(fault, signal.SIGKILL))
+        if fault in ("stopped", "leave"):
+            self.nodes[host].send(signal.SIGSTOP if fault == "stopped" else signal.SIGTERM)
+        else:
+            self.nodes[host].end()
         if fault in OTHER_FLAGS:
             self.start(host, fault)
 
@@ -63,13 +60,13 @@ class Draw:
         if fault == "address-lost":
             self.network.give_address(host)
         elif fault == "stopped":
-            self.nodes[host].send_signal(signal.SIGCONT)
+            self.nodes[host].send(signal.SIGCONT)
         else:
-            self.end(host)
+            self.nodes[host].end()
             self.start(host)
 
     def pingctl(self, *words: str) -> list[str]:
-        return [*self.network.on(self.asker), str(self.programs / "pingctl"), *words]
+        return [*self.network.on(self.asker), *self.nodes[self.asker].pingctl(*words)]
 
     def take(self, step: list[str]) -> None:
         match step:
@@ -115,50 +112,30 @@ def pingsim(options: argparse.Namespace, *words: str) -> list[str]:
     return [str(options.programs / "pingsim"), "doctor", *sizes, *words]
 
 
-def run_one(options: argparse.Namespace) -> None:
-    command = pingsim(options, "--plan", "--seed", str(options.seed))
-    plan = subprocess.check_output(command, text=True)
-    folder = Path(".build/faults", f"{options.faults}-{options.seed}")
-    folder.mkdir(parents=True, exist_ok=True)
-    for old in folder.iterdir():
-        old.unlink()
+def run_draw(seed: str, options: argparse.Namespace) -> None:
+    plan = subprocess.check_output(pingsim(options, "--plan", "--seed", seed), text=True)
+    folder = REPOSITORY / f".build/faults/{options.faults}-{seed}"
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
     (folder / "plan").write_text(plan)
     steps = [line.split() for line in plan.splitlines()]
-    draw = Draw(options.programs, folder, next(int(s[2]) for s in steps if s[1] == "start"))
-    began = time.monotonic()
-    for at, *step in steps:
-        while time.monotonic() < began + float(at) and not draw.has_answer():
-            time.sleep(0.02)
-        if draw.has_answer():
-            break
-        draw.take(step)
-    print(options.seed, *draw.answer())
+    with contextlib.closing(Workspace(folder)) as space:
+        draw = Draw(space, options.pingd, next(int(s[2]) for s in steps if s[1] == "start"))
+        began = time.monotonic()
+        for at, *step in steps:
+            while time.monotonic() < began + float(at) and not draw.has_answer():
+                time.sleep(0.02)
+            if draw.has_answer():
+                break
+            draw.take(step)
+        print(seed, *draw.answer())
 
 
-def run_all(options: argparse.Namespace) -> int:
-    def run(seed: int) -> str:
-        words = ["--programs", str(options.programs), "--faults", str(options.faults)]
-        script = [sys.executable, "-B", __file__, *words, "--one", "--seed", str(seed)]
-        return subprocess.check_output(["unshare", "--net", *script], text=True)
-
+def run(options: argparse.Namespace) -> int:
+    if options.part:
+        run_draw(options.part, options)
+        return 0
+    commands = [part(str(options.seed + number)) for number in range(options.seeds)]
     with ThreadPoolExecutor(DRAWS_AT_ONCE) as pool:
-        answers = "".join(pool.map(run, range(options.seed, options.seed + options.seeds)))
-    return subprocess.run(pingsim(options, "--judge"), input=answers, text=True).returncode
-
-
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--programs", type=Path, required=True)
-    parser.add_argument("--seeds", type=int, default=40)
-    parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--faults", type=int, default=1)
-    parser.add_argument("--one", action="store_true", help="run one draw in this namespace")
-    options = parser.parse_args()
-    if options.one:
-        run_one(options)
-    else:
-        sys.exit(run_all(options))
-
-
-if __name__ == "__main__":
-    main()
+        answers = b"".join(pool.map(subprocess.check_output, commands))
+    return subprocess.run(pingsim(options, "--judge"), input=answers).returncode

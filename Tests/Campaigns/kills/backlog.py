@@ -9,11 +9,12 @@ import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from kills.cluster import HEALING_SECONDS, NO_ANSWER, Cluster, Node, until
+from kills.cluster import HEALING_SECONDS, Cluster, Member
 from kills.consumers import Consumer, Habit
 from kills.faults import Episode
 from kills.promises import Promise
 from kills.readers import StreamReader
+from lab.waiting import NO_ANSWER, until
 
 # An inbox keeps 10,000 messages that it does not owe.
 BURST_MESSAGES = 15_000
@@ -55,7 +56,7 @@ class Bursts(Promise):
         self.number += 1
         super().begin(episode)
 
-    def start(self, sender: Node, recipient: Node) -> threading.Thread | None:
+    def start(self, sender: Member, recipient: Member) -> threading.Thread | None:
         """Begins this episode's burst. The thread ends when the sender has stored all of it."""
         if self.variant.has_data:
             self.sender, self.recipient = sender, recipient
@@ -105,7 +106,7 @@ class Bursts(Promise):
             last = self.lines[-1]
             until(2 * HEALING_SECONDS, lambda: self.status(last) not in ("queued", "sent"))
 
-    def owed(self, node: Node) -> list[Line]:
+    def owed(self, node: Member) -> list[Line]:
         """The lines for a node whose failure the sender has not reported."""
         return [line for line in self.lines
                 if node is self.recipient and line.text not in self.failed]
@@ -150,7 +151,7 @@ class Consumption(Promise):
         self.all = [consumer for consumers in self.consumers.values() for consumer in consumers]
         self.habits: dict[Consumer, Habit] = {}
         # What earlier episodes have checked: the messages of each inbox, and the reported losses.
-        self.checked: dict[Node, int] = {}
+        self.checked: dict[Member, int] = {}
         self.known_losses: dict[str, int] = {}
         self.losses: dict[str, int] = {}
         # A node owes messages only to the consumers that it knows.

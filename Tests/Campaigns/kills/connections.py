@@ -1,30 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """The promise about forwards: a connection that ends cleanly has carried every byte."""
 
-import ctypes
 import os
 import socket
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 
-from kills.cluster import ECHO_PORT, FORWARD_PORT, Cluster, Node
+from kills.cluster import ECHO_PORT, FORWARD_PORT, Cluster, Member
 from kills.promises import Accepted, Promise
 from kills.readers import StreamReader, in_background
 
 PIECES, PIECE_BYTES = 4, 4096
-
-
-def socket_at(node: Node) -> socket.socket:
-    """A socket in the node's network, made by a thread that ends at once."""
-    def make() -> socket.socket:
-        with open(f"/proc/{node.host.pid}/ns/net", "rb") as network:
-            if ctypes.CDLL(None).setns(network.fileno(), 0) != 0:
-                raise OSError(f"cannot enter the network of {node.name}")
-        return socket.socket()
-
-    with ThreadPoolExecutor(1) as thread:
-        return thread.submit(make).result()
 
 
 class ForwardedConnections(Promise):
@@ -33,10 +19,14 @@ class ForwardedConnections(Promise):
     def __init__(self, cluster: Cluster, readers: dict[str, StreamReader]) -> None:
         super().__init__(cluster, readers)
         for node in cluster.nodes:
-            listener = socket_at(node)
+            listener = self.socket_at(node)
             listener.bind(("127.0.0.1", ECHO_PORT))
             listener.listen()
             in_background(self.serve, listener)
+
+    def socket_at(self, node: Member) -> socket.socket:
+        with self.cluster.network.entered(node.host):
+            return socket.socket()
 
     def serve(self, listener: socket.socket) -> None:
         while True:
@@ -53,7 +43,7 @@ class ForwardedConnections(Promise):
         except OSError:
             pass
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         try:
             if not self.exchange(node, pause_seconds=0.1):
                 self.broken.append(f"{order.text} ended cleanly with wrong or missing bytes")
@@ -61,11 +51,10 @@ class ForwardedConnections(Promise):
             self.broken.append(f"{order.text} got neither an answer nor a reset")
         return True
 
-    @staticmethod
-    def exchange(node: Node, pause_seconds: float) -> bool:
+    def exchange(self, node: Member, pause_seconds: float) -> bool:
         """Whether all bytes have come back; raises OSError at a reset."""
         pieces = [os.urandom(PIECE_BYTES) for _ in range(PIECES)]
-        with socket_at(node) as connection, connection.makefile("rb") as stream:
+        with self.socket_at(node) as connection, connection.makefile("rb") as stream:
             connection.settimeout(120)
             connection.connect(("127.0.0.1", FORWARD_PORT))
             for piece in pieces:

@@ -10,8 +10,9 @@ import subprocess
 import time
 from typing import Any
 
-from kills.cluster import NO_ANSWER, Cluster, Node, until
+from kills.cluster import Cluster, Member
 from kills.readers import in_background
+from lab.waiting import NO_ANSWER, until
 
 
 class Habit(enum.Enum):
@@ -30,7 +31,8 @@ class Consumer:
     With a topic, pingctl runs a command for each message instead, which writes to that pipe.
     """
 
-    def __init__(self, cluster: Cluster, node: Node, name: str, seed: str, topic: str = "") -> None:
+    def __init__(self, cluster: Cluster, node: Member, name: str, seed: str,
+                 topic: str = "") -> None:
         self.node, self.name, self.topic = node, name, topic
         self.chance = random.Random(f"{seed} {node.name} {name}")
         self.habit = Habit.STEADY
@@ -40,7 +42,7 @@ class Consumer:
         # How often pingctl was killed while the consumer had leases.
         self.kills = 0
         self.log = cluster.folder / f"{node.name}.{name}.log"
-        self.command = cluster.pingctl(node, "consume", name, "--lease", "5s", "--reconnect", "1h")
+        self.command = node.pingctl("consume", name, "--lease", "5s", "--reconnect", "1h")
         self.command += (["--topic", topic, "--", "sh", "-c", 'echo "$(cat)"'] if topic
                          else ["-o", "ndjson"])
         self.is_closed = False

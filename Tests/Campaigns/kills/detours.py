@@ -7,9 +7,10 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from kills.cluster import HEALING_SECONDS, NO_ANSWER, Cluster, Node, until
+from kills.cluster import HEALING_SECONDS, Cluster, Member
 from kills.promises import Accepted, ConfirmedMessages
 from kills.readers import StreamReader
+from lab.waiting import NO_ANSWER, until
 
 
 class Detours(ConfirmedMessages):
@@ -21,21 +22,21 @@ class Detours(ConfirmedMessages):
         self.numbers = itertools.count(1)
         super().__init__(cluster, readers)
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         """Sends nothing: this promise has requests only while `cross` runs."""
         return False
 
-    def prepare(self, first: Node, second: Node) -> None:
+    def prepare(self, first: Member, second: Member) -> None:
         """Waits for a direct lane, because by default only a pair that had one takes a detour."""
         if not until(HEALING_SECONDS,
                      lambda: self.is_direct(first, second) and self.is_direct(second, first)):
             self.broken.append(f"{first.name} and {second.name} have no direct lane")
 
-    def is_direct(self, sender: Node, recipient: Node) -> bool:
+    def is_direct(self, sender: Member, recipient: Member) -> bool:
         result = self.send(sender, recipient)
         return result["status"] == "delivered" and not result.get("detour")
 
-    def cross(self, first: Node, second: Node, seconds: float) -> None:
+    def cross(self, first: Member, second: Member, seconds: float) -> None:
         """Sends both ways. Returns after the last response, so that no repair can help one."""
         end = time.monotonic() + seconds
         with ThreadPoolExecutor(4) as pool:
@@ -46,7 +47,7 @@ class Detours(ConfirmedMessages):
             run.result()
 
     def repeat_until(
-        self, end: float, check: Callable[[Node, Node], str], sender: Node, recipient: Node
+        self, end: float, check: Callable[[Member, Member], str], sender: Member, recipient: Member
     ) -> None:
         """`check` returns what was wrong, or an empty text."""
         while True:
@@ -62,7 +63,7 @@ class Detours(ConfirmedMessages):
                 return
             time.sleep(self.pause_seconds)
 
-    def send(self, sender: Node, recipient: Node) -> dict[str, Any]:
+    def send(self, sender: Member, recipient: Member) -> dict[str, Any]:
         """Returns the recipient's result, or the code of the refusal as its status."""
         text = f"{self.name}.{sender.name}.{next(self.numbers)}"
         order = Accepted(text, sender.name, time.monotonic(), recipient.name)
@@ -72,7 +73,7 @@ class Detours(ConfirmedMessages):
             self.accepted.append(order)
         return answer["results"][0] if status in (200, 202) else {"status": answer["code"]}
 
-    def check_message(self, sender: Node, recipient: Node) -> str:
+    def check_message(self, sender: Member, recipient: Member) -> str:
         result = self.send(sender, recipient)
         if result["status"] != "delivered":
             return f"a message ended as {result['status']}"
@@ -80,7 +81,7 @@ class Detours(ConfirmedMessages):
             return "a result names no third member"
         return ""
 
-    def check_call(self, sender: Node, recipient: Node) -> str:
+    def check_call(self, sender: Member, recipient: Member) -> str:
         status, answer = sender.ask("POST", f"/rpc/{recipient.name}/upper", self.name)
         if status != 200:
             return f"a call failed with {answer['code']}"

@@ -9,18 +9,19 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from kills.cluster import GOSSIP_TO_THE_DEAD_SECONDS, HEALING_SECONDS, Cluster, Node, until
+from kills.cluster import GOSSIP_TO_THE_DEAD_SECONDS, HEALING_SECONDS, Cluster, Member
+from lab.waiting import until
 
 # Begins a burst from one node to another. The thread, if there is one, ends when it is stored.
-Burst = Callable[[Node, Node], threading.Thread | None]
+Burst = Callable[[Member, Member], threading.Thread | None]
 
 
 class LinkTraffic(Protocol):
     """The requests between the two ends of a link, before it is cut and while it is."""
 
-    def prepare(self, first: Node, second: Node) -> None: ...
+    def prepare(self, first: Member, second: Member) -> None: ...
 
-    def cross(self, first: Node, second: Node, seconds: float) -> None: ...
+    def cross(self, first: Member, second: Member, seconds: float) -> None: ...
 
 
 @dataclass
@@ -55,7 +56,7 @@ class Faults:
         self.episode = Episode()
         self.kinds = self.deal()
 
-    def deal(self) -> Iterator[Callable[[Node], Callable[[], None]]]:
+    def deal(self) -> Iterator[Callable[[Member], Callable[[], None]]]:
         """Each kind once before any comes again, so that a short run has most of them."""
         while True:
             kinds = [self.kill, self.stop, self.freeze, self.cut, self.split, self.fail_power,
@@ -93,10 +94,10 @@ class Faults:
                                  f"{'both ways' if is_mutual else 'one way'} for {seconds:.1f} s")
             traffic.prepare(first, second)
             for sender, receiver in directions:
-                receiver.drop_packets(sender, True)
+                ends = [str(sender.host), str(receiver.host)]
+                self.cluster.network.impair("link", ends, "both", "drop", 0)
             traffic.cross(first, second, seconds)
-            for sender, receiver in directions:
-                receiver.drop_packets(sender, False)
+            self.cluster.network.mend("link")
 
     def run(self, episode: Episode, meanwhile: Callable[[], None]) -> None:
         """Causes one fault or two; `meanwhile` may be called before they end."""
@@ -132,59 +133,59 @@ class Faults:
             end()
             time.sleep(self.chance.uniform(0, 1.5))
 
-    def others(self, *nodes: Node) -> list[Node]:
+    def others(self, *nodes: Member) -> list[Member]:
         return [node for node in self.cluster.nodes if node not in nodes]
 
-    def store_burst(self, sender: Node, recipient: Node) -> None:
+    def store_burst(self, sender: Member, recipient: Member) -> None:
         if sending := self.burst(sender, recipient):
             sending.join()
 
-    def end(self, node: Node, number: signal.Signals) -> None:
+    def end(self, node: Member, number: signal.Signals) -> None:
         node.end(number)
         self.episode.ended[node.name] = time.monotonic()
         if number == signal.SIGKILL:
             self.episode.killed.add(node.name)
 
-    def kill(self, node: Node) -> Callable[[], None]:
+    def kill(self, node: Member) -> Callable[[], None]:
         self.episode.words.append(f"{node.name} killed")
         self.end(node, signal.SIGKILL)
         return node.start
 
-    def stop(self, node: Node) -> Callable[[], None]:
+    def stop(self, node: Member) -> Callable[[], None]:
         self.episode.words.append(f"{node.name} stopped")
         self.end(node, signal.SIGTERM)
         return node.start
 
-    def freeze(self, node: Node) -> Callable[[], None]:
+    def freeze(self, node: Member) -> Callable[[], None]:
         self.episode.words.append(f"{node.name} frozen")
         self.episode.unreachable.add(node.name)
         node.send(signal.SIGSTOP)
         return lambda: node.send(signal.SIGCONT)
 
-    def cut(self, node: Node) -> Callable[[], None]:
+    def cut(self, node: Member) -> Callable[[], None]:
         self.episode.words.append(f"{node.name} cut off")
         self.episode.unreachable.add(node.name)
         self.cluster.cut(node, True)
         return lambda: self.cluster.cut(node, False)
 
-    def hang_up(self, _: Node) -> Callable[[], None]:
+    def hang_up(self, _: Member) -> Callable[[], None]:
         """Has the forwarder lose its connections and close new ones, although its node runs."""
         self.episode.words.append("the forwarder hangs up")
         self.episode.unreachable.add(self.cluster.forwarded.name)
         self.cluster.forwarder.command("hang-up")
         return lambda: self.cluster.forwarder.command("forward")
 
-    def split(self, node: Node) -> Callable[[], None]:
+    def split(self, node: Member) -> Callable[[], None]:
         partner = self.chance.choice(self.others(node))
         first, second = self.cut(node), self.cut(partner)
         return lambda: (first(), second())
 
-    def restart_cut_off(self, node: Node) -> Callable[[], None]:
+    def restart_cut_off(self, node: Member) -> Callable[[], None]:
         reconnect = self.cut(node)
         self.chance.choice([self.kill, self.stop])(node)()
         return reconnect
 
-    def fail_power(self, late: Node) -> Callable[[], None]:
+    def fail_power(self, late: Member) -> Callable[[], None]:
         """Kills all nodes at once; one of them comes back later than the others."""
         self.episode.words.append(f"power failure, {late.name} late")
         for node in self.cluster.nodes:

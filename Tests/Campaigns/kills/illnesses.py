@@ -5,11 +5,10 @@ import contextlib
 import itertools
 import random
 import signal
-import subprocess
 import time
 from collections.abc import Iterator
 
-from kills.cluster import Cluster, Node
+from kills.cluster import Cluster, Member
 from kills.faults import Burst, Episode
 from kills.promises import Accepted, ConfirmedMessages
 from kills.readers import StreamReader
@@ -43,30 +42,30 @@ class Illnesses:
             time.sleep(ILLNESS_SECONDS)
             episode.flowing = begin + PAUSE_SECONDS, time.monotonic()
 
-    def hang_disk(self, node: Node) -> contextlib.AbstractContextManager[None]:
+    def hang_disk(self, node: Member) -> contextlib.AbstractContextManager[None]:
         self.episode.unreachable.add(node.name)
         return node.disk.hanging()
 
-    def fill_disk(self, node: Node) -> contextlib.AbstractContextManager[None]:
+    def fill_disk(self, node: Member) -> contextlib.AbstractContextManager[None]:
         self.episode.unreachable.add(node.name)
         return node.disk.full()
 
-    def slow_disk(self, node: Node) -> contextlib.AbstractContextManager[None]:
+    def slow_disk(self, node: Member) -> contextlib.AbstractContextManager[None]:
         self.episode.slow.add(node.name)
         return node.preload.slow_disk(self.chance.uniform(0.1, 0.5))
 
-    def stall_disk(self, node: Node) -> contextlib.AbstractContextManager[None]:
+    def stall_disk(self, node: Member) -> contextlib.AbstractContextManager[None]:
         self.episode.unreachable.add(node.name)
         return node.preload.slow_disk(self.chance.uniform(2, 8))
 
-    def set_clock_back(self, node: Node) -> contextlib.AbstractContextManager[None]:
+    def set_clock_back(self, node: Member) -> contextlib.AbstractContextManager[None]:
         return self.step_clock(node, -STEP_SECONDS)
 
-    def set_clock_ahead(self, node: Node) -> contextlib.AbstractContextManager[None]:
+    def set_clock_ahead(self, node: Member) -> contextlib.AbstractContextManager[None]:
         return self.step_clock(node, STEP_SECONDS)
 
     @contextlib.contextmanager
-    def step_clock(self, node: Node, seconds: int) -> Iterator[None]:
+    def step_clock(self, node: Member, seconds: int) -> Iterator[None]:
         """The node also starts with the wrong time, which is then corrected while it runs."""
         with node.preload.stepped_clock(seconds):
             time.sleep(2)
@@ -76,13 +75,12 @@ class Illnesses:
             yield
 
     @contextlib.contextmanager
-    def slow_links(self, node: Node) -> Iterator[None]:
+    def slow_links(self, node: Member) -> Iterator[None]:
         """The node receives 256 kbit/s, behind a queue of half a second."""
         self.episode.unreachable.add(node.name)
-        subprocess.run(["tc", "qdisc", "add", "dev", node.port, "root", "tbf", "rate", "256kbit",
-                        "burst", "4k", "latency", "500ms"], check=True)
+        self.cluster.network.limit_rate(node.host, 256, 500, burst="4k")
         yield
-        subprocess.run(["tc", "qdisc", "delete", "dev", node.port, "root"], check=True)
+        self.cluster.network.lift_limit(node.host)
 
 
 class FlowingMessages(ConfirmedMessages):
@@ -96,7 +94,7 @@ class FlowingMessages(ConfirmedMessages):
         self.deliveries: dict[Accepted, float] = {}
         super().__init__(cluster, readers)
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         """Sends to the ill node too, whose messages may not hold up those for the others."""
         waits = order.recipient not in self.episode.unreachable
         body = {"to": order.recipient, "text": order.text, "durable": True}

@@ -4,7 +4,7 @@
 import collections
 from typing import Any
 
-from kills.cluster import Node
+from kills.cluster import Member
 
 
 class Inbox:
@@ -16,7 +16,7 @@ class Inbox:
 
     CONSUMER = "campaign"
 
-    def __init__(self, node: Node) -> None:
+    def __init__(self, node: Member) -> None:
         self.node = node
         # The texts in the order of their arrival: all, and by the part before the first dot.
         self.texts: list[str] = []

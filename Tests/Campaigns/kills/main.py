@@ -1,35 +1,40 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The campaign of scripts/soak --kills: faults with real processes, and a check of each promise.
-
-Runs as root of a network namespace of its own. Four clusters run at once, with and without --serf
-and --data-dir. Exits with 1 if a promise of docs/api/guarantees.md was broken.
-"""
+"""Runs episodes of faults in four clusters at once, and checks each promise after each."""
 
 import argparse
+import contextlib
 import itertools
-import multiprocessing
 import os
-import random
-import shutil
-import signal
 import sys
-import tempfile
 import time
 from collections.abc import Callable
-from pathlib import Path
+from functools import partial
 
 from kills.backlog import Bursts, Consumption
-from kills.cluster import HEALING_SECONDS, NO_ANSWER, Cluster, Variant, until
+from kills.cluster import HEALING_SECONDS, Cluster, Variant
 from kills.connections import ForwardedConnections
 from kills.detours import Detours
 from kills.faults import Episode, Faults
 from kills.illnesses import KINDS, FlowingMessages, Illnesses
 from kills.promises import (
-    Broadcasts, Calls, ConfirmedBatches, ConfirmedMessages, DurableBatches, DurableMessages, Events,
-    Keys, MemberLists, Promise)
+    Broadcasts,
+    Calls,
+    ConfirmedBatches,
+    ConfirmedMessages,
+    DurableBatches,
+    DurableMessages,
+    Events,
+    Keys,
+    MemberLists,
+    Promise,
+)
 from kills.readers import Handler, StreamReader
 from kills.recovery import Recovery
 from kills.services import FollowingMessages, ServiceRequests
+from lab.campaign import chosen, in_processes
+from lab.network import enter_new_network
+from lab.waiting import NO_ANSWER, check, expect, until
+from lab.workspace import workspace
 
 VARIANTS = [Variant(has_serf, has_data) for has_serf in (False, True) for has_data in (True, False)]
 SHOWN_VIOLATIONS = 5
@@ -137,56 +142,22 @@ class Campaign:
         self.consumption.close()
 
 
-def run_variant(number: int, options: argparse.Namespace) -> None:
-    folder = Path(tempfile.mkdtemp(prefix=f"pingd-{VARIANTS[number]}-"))
-    can_sicken = VARIANTS[number].has_data and options.has_illnesses
-    cluster = Cluster(number, VARIANTS[number], options.programs, folder, can_sicken)
-    campaign, has_held = None, False
-    try:
-        if not until(HEALING_SECONDS, cluster.is_whole):
-            sys.exit(f"{cluster.variant}: the nodes do not find each other; see {folder}")
-        campaign = Campaign(cluster, options.seed, options.only)
-        has_held = campaign.run(options.minutes * 60)
-    finally:
-        if campaign:
-            campaign.close()
-        cluster.close()
-    if not has_held:
-        sys.exit(f"{cluster.variant}: the logs of the nodes are in {folder}")
-    shutil.rmtree(folder)
+def run_variant(variant: Variant, options: argparse.Namespace, has_illnesses: bool) -> None:
+    enter_new_network()
+    with workspace(str(variant)) as space, contextlib.closing(
+            Cluster(space, variant, options.pingd, variant.has_data and has_illnesses)) as cluster:
+        expect(f"the nodes of {variant} to find each other", cluster.is_whole, HEALING_SECONDS)
+        with contextlib.closing(Campaign(cluster, options.seed, options.only)) as campaign:
+            check(campaign.run(options.minutes * 60), f"a promise of {variant}; see above")
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--programs", type=Path, required=True)
-    parser.add_argument("--minutes", type=float, required=True)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
-    parser.add_argument("--only", action="append", choices=KINDS, default=[])
-    options = parser.parse_args()
-    options.has_illnesses = bool(options.only) or options.minutes > SHORT_MINUTES
-    if options.has_illnesses and not os.access("/dev/loop-control", os.W_OK):
+def run(options: argparse.Namespace) -> int:
+    has_illnesses = bool(chosen(options.only, KINDS)) or options.minutes > SHORT_MINUTES
+    if has_illnesses and not os.access("/dev/loop-control", os.W_OK):
         if options.only:
             sys.exit("soak: only root can mount the disks of illnesses; use sudo")
         print("no illnesses are drawn, because only root can mount their disks")
-        options.has_illnesses = False
-    print("seed", options.seed, flush=True)
+        has_illnesses = False
     os.umask(0o077)
-    # Each run then ends its nodes.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    runs = [multiprocessing.Process(target=run_variant, args=(number, options))
-            for number, variant in enumerate(VARIANTS) if variant.has_data or not options.only]
-    for run in runs:
-        run.start()
-    try:
-        for run in runs:
-            run.join()
-    except KeyboardInterrupt:
-        for run in runs:
-            run.join(1)
-            run.terminate()
-        return 130
-    return 1 if any(run.exitcode for run in runs) else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    return in_processes(partial(run_variant, variant, options, has_illnesses)
+                        for variant in VARIANTS if variant.has_data or not options.only)

@@ -13,9 +13,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from kills.cluster import NO_ANSWER, Cluster, Node
+from kills.cluster import Cluster, Member
 from kills.faults import Episode
 from kills.readers import Reader, StreamReader, in_background
+from lab.waiting import NO_ANSWER
 
 
 @dataclass(frozen=True)
@@ -46,7 +47,7 @@ class Promise:
         for node, lock in zip(cluster.nodes, self.locks, strict=True):
             in_background(self.repeat, node, lock)
 
-    def repeat(self, node: Node, lock: threading.Lock) -> None:
+    def repeat(self, node: Member, lock: threading.Lock) -> None:
         others = [other.name for other in self.cluster.nodes if other is not node]
         for number in itertools.count(1):
             self.is_active.wait()
@@ -76,11 +77,11 @@ class Promise:
     def summary(self) -> str:
         return f"{self.count} {self.name}"
 
-    def requests(self, node: Node, order: Accepted) -> list[Accepted]:
+    def requests(self, node: Member, order: Accepted) -> list[Accepted]:
         """What the node has accepted of the requests that are made for one order."""
         return [order] if self.request(node, order) else []
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         """Whether the node has accepted it."""
         return False
 
@@ -100,7 +101,7 @@ class Promise:
 class ConfirmedMessages(Promise):
     name = "confirmed"
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         body = {"to": order.recipient, "text": order.text, "wait": "delivered", "timeout": "2s"}
         return node.ask("POST", "/send", body)[0] == 200
 
@@ -120,11 +121,11 @@ class ConfirmedMessages(Promise):
 class DurableMessages(ConfirmedMessages):
     name = "durable"
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         body = {"to": order.recipient, "text": order.text, "durable": True}
         return self.store(node, "/send", body, order.text)
 
-    def store(self, node: Node, path: str, body: dict[str, Any] | str, key: str) -> bool:
+    def store(self, node: Member, path: str, body: dict[str, Any] | str, key: str) -> bool:
         """Repeats the request under its idempotency key until the outcome is known."""
         while self.variant.has_data and self.is_active.is_set():
             try:
@@ -158,7 +159,7 @@ class ConfirmedBatches(ConfirmedMessages):
     name = "batched"
     pause_seconds = 0.7
 
-    def requests(self, node: Node, order: Accepted) -> list[Accepted]:
+    def requests(self, node: Member, order: Accepted) -> list[Accepted]:
         messages, body = batch_for(order, self.cluster)
         status, answer = node.ask("POST", "/send/batch?wait=delivered&timeout=2s", body)
         if status not in (200, 202):
@@ -181,7 +182,7 @@ class DurableBatches(DurableMessages):
         self.unclear: list[set[str]] = []
         super().__init__(cluster, readers)
 
-    def requests(self, node: Node, order: Accepted) -> list[Accepted]:
+    def requests(self, node: Member, order: Accepted) -> list[Accepted]:
         messages, body = batch_for(order, self.cluster)
         if self.store(node, "/send/batch?durable=true", body, order.text):
             return messages
@@ -212,7 +213,7 @@ class Broadcasts(Promise):
     name = "broadcasts"
     pause_seconds = 0.7
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         return node.ask("POST", "/broadcast", {"text": order.text})[0] == 202
 
     def violations(self) -> Iterator[str]:
@@ -245,7 +246,7 @@ class Events(Promise):
         self.checked = {reader.name: len(reader.events) for reader in self.all_readers}
         super().begin(episode)
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         return node.ask("POST", f"/events/{order.text}", "")[0] == 202
 
     def violations(self) -> Iterator[str]:
@@ -303,7 +304,7 @@ class Calls(Promise):
         for node in cluster.nodes:
             in_background(self.serve, node)
 
-    def serve(self, node: Node) -> None:
+    def serve(self, node: Member) -> None:
         while True:
             try:
                 status, call = node.ask("GET", "/rpc/next?methods=upper&wait=5s")
@@ -318,7 +319,7 @@ class Calls(Promise):
         self.refused = {}
         super().begin(episode)
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         status, answer = node.ask("POST", f"/rpc/{order.recipient}/upper?timeout=2s", order.text)
         if status == 200 and answer != order.text.upper():
             self.broken.append(f"{order.text} got the reply {answer}")
@@ -346,7 +347,7 @@ class MemberLists(Promise):
         # Each version of the file, when its command ran.
         self.files: list[tuple[float, set[str]]] = []
         self.process = subprocess.Popen(
-            cluster.pingctl(cluster.nodes[0], "members", "-o", "template={{name}}", "--watch",
+            cluster.nodes[0].pingctl("members", "-o", "template={{name}}", "--watch",
                             "--reconnect", "1h", "--file", str(cluster.folder / "members"))
             + ["--", "xargs", "echo", "loaded"],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
@@ -357,7 +358,7 @@ class MemberLists(Promise):
             if line.startswith("loaded"):
                 self.files.append((time.monotonic(), set(line.split()[1:])))
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         status, groups = node.ask("GET", "/sd/prometheus?port=1&state=alive,suspect,dead,left")
         if status == 200:
             names = {group["labels"]["__meta_pingd_name"] for group in groups}
@@ -392,7 +393,7 @@ class Keys(Promise):
         if not spared:
             return
         rotation = subprocess.run(
-            self.cluster.pingctl(spared[0], "keys", "rotate", "--timeout", "2s"),
+            spared[0].pingctl("keys", "rotate", "--timeout", "2s"),
             capture_output=True, text=True)
         self.episode.words.append(f"rotation with exit code {rotation.returncode}")
         self.count += rotation.returncode == 0

@@ -7,9 +7,11 @@ import threading
 import time
 from typing import Any
 
-from kills.cluster import NO_ANSWER, Cluster, Node, UnixConnection
+from kills.cluster import Cluster, Member
 from kills.faults import Episode
 from kills.inbox import Inbox
+from lab.node import UnixConnection
+from lab.waiting import NO_ANSWER
 
 # How pingctl reports a gap. The last follows a restart with a clock that was set back.
 GAP_WORDS = [" lost, because ", "may not have reached", "has no event with this number"]
@@ -22,7 +24,7 @@ def in_background(work: Any, *arguments: Any) -> None:
 class Reader:
     """What one reader has got from a node."""
 
-    def __init__(self, node: Node, kind: str) -> None:
+    def __init__(self, node: Member, kind: str) -> None:
         self.node = node.name
         self.name = f"the {kind} at {node.name}"
         # The names of user events, and the texts of messages, in the order of their arrival.
@@ -51,7 +53,7 @@ class Reader:
 class StreamReader(Reader):
     """Follows GET /events, and resumes behind the last id. Also has the node's inbox."""
 
-    def __init__(self, cluster: Cluster, node: Node) -> None:
+    def __init__(self, cluster: Cluster, node: Member) -> None:
         super().__init__(node, "reader")
         self.inbox = Inbox(node)
         # A message in the stream counts as fetched, and a journal then need not keep it.
@@ -60,7 +62,7 @@ class StreamReader(Reader):
         self.last = "0"
         in_background(self.follow, node)
 
-    def follow(self, node: Node) -> None:
+    def follow(self, node: Member) -> None:
         while True:
             connection = UnixConnection(node.socket)
             try:
@@ -95,10 +97,10 @@ class StreamReader(Reader):
 class Handler(Reader):
     """Has `pingctl events` run a command for each user event."""
 
-    def __init__(self, cluster: Cluster, node: Node) -> None:
+    def __init__(self, cluster: Cluster, node: Member) -> None:
         super().__init__(node, "handler")
         self.process = subprocess.Popen(
-            cluster.pingctl(node, "events", "--types", "user-event", "--after", "0",
+            node.pingctl("events", "--types", "user-event", "--after", "0",
                             "--reconnect", "1h", "--state", str(cluster.folder / "handler"))
             + ["--", "sh", "-c", 'echo "ran $PINGCTL_EVENT_NAME"'],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

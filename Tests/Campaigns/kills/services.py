@@ -6,7 +6,7 @@ import http.server
 import socketserver
 from collections.abc import Iterator
 
-from kills.cluster import Cluster, Node
+from kills.cluster import Cluster, Member
 from kills.faults import Episode
 from kills.promises import Accepted, DurableMessages, Promise
 from kills.readers import StreamReader, in_background
@@ -18,7 +18,7 @@ class Application(socketserver.ThreadingUnixStreamServer):
     daemon_threads = True
     request_queue_size = 128
 
-    def __init__(self, node: Node, posts: list[str]) -> None:
+    def __init__(self, node: Member, posts: list[str]) -> None:
         class Handler(http.server.BaseHTTPRequestHandler):
             protocol_version = "HTTP/1.1"
 
@@ -58,7 +58,7 @@ class ServiceRequests(Promise):
         self.refused, self.failed_reads = {}, {}
         super().begin(episode)
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         path = f"/services/api/proxy/{order.text}"
         has_instance = self.instances(node).get(node.name) == "healthy"
         status, answer = node.ask("GET", path)
@@ -72,7 +72,7 @@ class ServiceRequests(Promise):
         return status == 200
 
     @staticmethod
-    def instances(node: Node) -> dict[str, str]:
+    def instances(node: Member) -> dict[str, str]:
         listed = node.ask("GET", "/services/api")[1].get("instances", [])
         return {instance["member"]: instance["health"] for instance in listed}
 
@@ -94,7 +94,7 @@ class FollowingMessages(DurableMessages):
     name = "following"
     pause_seconds = 0.5
 
-    def request(self, node: Node, order: Accepted) -> bool:
+    def request(self, node: Member, order: Accepted) -> bool:
         body = {"to": {"owner": order.text, "service": "api"}, "text": order.text,
                 "durable": True, "follow": True}
         return self.store(node, "/send", body, order.text)
