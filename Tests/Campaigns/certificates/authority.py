@@ -18,9 +18,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from kills.cluster import until
+from lab.network import ROUTER
+from lab.waiting import expect
+from lab.workspace import Process
 
-ROUTER = "10.77.0.1"
 PORT, MANAGEMENT_PORT, STAND_IN_PORT, STEP_PORT = 14000, 15000, 14001, 14002
 
 
@@ -39,7 +40,6 @@ class Pebble:
     def __init__(self, folder: Path, is_slow: bool = False, **settings: Any) -> None:
         self.certificate, self.key = folder / "pebble.pem", folder / "pebble.key"
         self.directory, self.log = f"https://{ROUTER}:{PORT}/dir", folder / "pebble.log"
-        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         subprocess.run(
             ["openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt",
              "ec_paramgen_curve:P-256", "-subj", "/CN=pebble", "-addext",
@@ -49,13 +49,10 @@ class Pebble:
             "listenAddress": f"{ROUTER}:{PORT}", "httpPort": 80, "tlsPort": 443,
             "managementListenAddress": f"{ROUTER}:{MANAGEMENT_PORT}",
             "certificate": str(self.certificate), "privateKey": str(self.key), **settings}}))
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                ["pebble", "-config", folder / "pebble.json"], stdout=log, stderr=log,
-                env=os.environ | ({} if is_slow else {"PEBBLE_VA_NOSLEEP": "1"}))
+        self.process = Process(["pebble", "-config", folder / "pebble.json"], self.log,
+                               env=os.environ | ({} if is_slow else {"PEBBLE_VA_NOSLEEP": "1"}))
         self.trust = ssl.create_default_context(cafile=self.certificate)
-        if not until(120, lambda: self.read("/roots/0")):
-            raise RuntimeError(f"pebble does not start: {self.log.read_text()}")
+        expect("the start of Pebble", lambda: self.read("/roots/0"))
         self.root = self.read("/roots/0")
         # Pebble's server and the certificates that it issues have different roots.
         self.authorities = folder / "authorities.pem"
@@ -71,8 +68,7 @@ class Pebble:
         return self.log.read_text().count("Added order ")
 
     def close(self) -> None:
-        self.process.kill()
-        self.process.wait()
+        self.process.end()
 
 
 class StepCA:
@@ -91,12 +87,10 @@ class StepCA:
         self.root = (self.folder / "pki/authorities/local/root.crt").read_text()
 
     def start(self) -> None:
-        with open(self.folder.with_suffix(".log"), "ab") as log:
-            self.process = subprocess.Popen(
-                ["caddy", "run", "--config", self.folder / "Caddyfile"], stdout=log, stderr=log,
-                env={"PATH": os.environ["PATH"], "HOME": str(self.folder)})
-        if not until(120, self.answers):
-            raise RuntimeError(f"caddy does not start; see {self.folder}.log")
+        self.process = Process(["caddy", "run", "--config", self.folder / "Caddyfile"],
+                               self.folder.with_suffix(".log"),
+                               env={"PATH": os.environ["PATH"], "HOME": str(self.folder)})
+        expect("the start of Caddy", self.answers)
 
     def answers(self) -> bool:
         connection = http.client.HTTPSConnection(ROUTER, STEP_PORT, context=self.trust)
@@ -111,8 +105,7 @@ class StepCA:
         self.start()
 
     def close(self) -> None:
-        self.process.kill()
-        self.process.wait()
+        self.process.end()
 
 
 @dataclass

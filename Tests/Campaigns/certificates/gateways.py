@@ -1,81 +1,51 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three gateways with a host each, behind a balancer that takes them in turns."""
 
-import base64
 import contextlib
 import http.client
 import json
-import os
 import signal
 import socket
 import ssl
 import subprocess
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
-from certificates.authority import ROUTER, Pebble, StandIn, resolve
-from kills.cluster import UnixConnection, until
-from lab.network import Network, address
+from certificates.authority import Pebble, StandIn, resolve
+from lab import waiting
+from lab.network import ROUTER, Network, address
+from lab.node import Node, new_key
+from lab.workspace import Process, Workspace
 
 SITE = "shop.example.com"
 HOSTS = [SITE, *(f"site{number}.example.com" for number in range(200))]
-# Far beyond what any step needs, also on a machine that is overloaded.
-STEP_SECONDS = 240
+# Five scenarios share the machine, and some wait for the pauses between failed orders.
+expect = partial(waiting.expect, seconds=240)
 
 
-class Broken(Exception):
-    """The gateways have not done what docs/api/certificates.md says."""
-
-
-def expect(what: str, holds: Callable[[], object], seconds: float = STEP_SECONDS) -> None:
-    if not until(seconds, holds):
-        raise Broken(f"waited {seconds} s for {what}")
-
-
-def check(holds: object, complaint: str) -> None:
-    if not holds:
-        raise Broken(complaint)
-
-
-class Gateway:
+class Gateway(Node):
     def __init__(self, number: int, site: "Site") -> None:
-        self.number, self.site, self.name = number, site, f"gw{number + 1}"
-        self.address, self.data = address(number), site.folder / self.name
-        self.socket, self.file, self.log = (
-            site.folder / f"{self.name}.{ending}" for ending in ("sock", "yaml", "log"))
+        name = f"gw{number + 1}"
+        self.number, self.site, self.address = number, site, address(number)
+        self.data, self.file = site.folder / name, site.folder / f"{name}.yaml"
         self.settings: dict[str, Any] = {}
-        self.program = site.programs / "pingd"
-        self.process: subprocess.Popen[bytes] | None = None
+        super().__init__(site.space, site.programs / "pingd", name, self.address,
+                         "--config", self.file, before=site.network.on(number))
 
     def write_settings(self) -> None:
         settings = self.site.settings | self.settings | {
-            "name": self.name, "bind": self.address, "http": f"unix:{self.socket}",
             "data-dir": str(self.data), "publish": dict.fromkeys(self.site.hosts, "shop")}
         self.file.write_text(json.dumps({k: v for k, v in settings.items() if v is not None}))
 
     def start(self) -> None:
         self.write_settings()
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                [*self.site.network.on(self.number), self.program, "--config", self.file],
-                stdout=log, stderr=log)
+        super().start()
 
     def reload(self) -> None:
         self.write_settings()
-        if self.process:
-            self.process.send_signal(signal.SIGHUP)
-
-    def end(self, number: signal.Signals = signal.SIGKILL) -> None:
-        if self.process:
-            self.process.send_signal(number)
-            self.process.wait()
-        self.process = None
-
-    def get(self, path: str) -> Any:
-        with contextlib.closing(UnixConnection(self.socket)) as connection:
-            connection.request("GET", path)
-            return json.load(connection.getresponse())
+        self.send(signal.SIGHUP)
 
     def row(self, host: str = SITE) -> dict[str, Any]:
         return {row["host"]: row for row in self.get("/certificates")["certificates"]}[host]
@@ -83,8 +53,9 @@ class Gateway:
     def findings(self) -> dict[str, dict[str, Any]]:
         return {finding["code"]: finding for finding in self.get("/status")["findings"]}
 
-    def pingctl(self, *words: str) -> subprocess.CompletedProcess[str]:
-        command = [self.site.programs / "pingctl", *words, "--url", f"unix:{self.socket}"]
+    def tell(self, *words: str) -> subprocess.CompletedProcess[str]:
+        """Runs today's pingctl, also beside a node of a release."""
+        command = [self.site.programs / "pingctl", *self.pingctl(*words)[1:]]
         return subprocess.run(command, capture_output=True, text=True, check=False)
 
     def shown(self, host: str = SITE) -> bytes:
@@ -94,10 +65,11 @@ class Gateway:
 
 
 class Site:
-    def __init__(self, programs: Path, folder: Path, **of_pebble: Any) -> None:
-        self.programs, self.folder, self.network = programs, folder, Network(3)
-        resolve(HOSTS, ROUTER, folder)
-        self.pebble = Pebble(folder, **of_pebble)
+    def __init__(self, space: Workspace, programs: Path, **of_pebble: Any) -> None:
+        self.space, self.folder, self.programs = space, space.folder, programs
+        self.network = Network(3)
+        resolve(HOSTS, ROUTER, self.folder)
+        self.pebble = Pebble(self.folder, **of_pebble)
         self.authority = StandIn(self.pebble)
         self.trust = ssl.create_default_context(cadata=self.pebble.root)
         self.hosts = [SITE]
@@ -105,13 +77,13 @@ class Site:
         self.gateways = [Gateway(number, self) for number in range(3)]
         self.settings: dict[str, Any] = {
             "join": [gateway.address for gateway in self.gateways],
-            "key": base64.b64encode(os.urandom(32)).decode(),
+            "key": new_key(),
             "service": {"shop": f"http://{ROUTER}:3000"},
             "public-listen": [":80", "https://:443"], "public-ready-path": "/ready",
             "public-shutdown-delay": "0s", "public-acme": "ops@example.com",
             "public-acme-directory": self.authority.directory,
             "public-acme-ca": str(self.pebble.authorities)}
-        self.balancer: subprocess.Popen[bytes] | None = None
+        self.balancer: Process | None = None
         self.balance()
 
     def balance(self, ports: tuple[int, ...] = (80, 443), among: Iterable[Gateway] = ()) -> None:
@@ -126,13 +98,12 @@ class Site:
             + "".join(f"listen port{port}\n bind {ROUTER}:{port}\n balance roundrobin\n" + "".join(
                 f" server {one.name} {one.address}:{port}\n" for one in among or self.gateways)
                 for port in ports))
-        self.balancer = subprocess.Popen(
-            ["/usr/sbin/haproxy", "-q", "-f", self.folder / "haproxy.cfg"])
+        self.balancer = self.space.start(
+            "haproxy", ["haproxy", "-q", "-f", self.folder / "haproxy.cfg"])
 
     def end_balancer(self) -> None:
         if self.balancer:
-            self.balancer.kill()
-            self.balancer.wait()
+            self.balancer.end()
 
     def connect(self, to: str, host: str = SITE) -> ssl.SSLSocket:
         return self.trust.wrap_socket(socket.create_connection((to, 443), 30), server_hostname=host)
@@ -145,7 +116,7 @@ class Site:
 
     @property
     def running(self) -> list[Gateway]:
-        return [gateway for gateway in self.gateways if gateway.process]
+        return [gateway for gateway in self.gateways if gateway.is_running]
 
     def start(self) -> None:
         for gateway in self.gateways:
@@ -174,7 +145,4 @@ class Site:
             gateway.get("/certificates")["gateways"] == names for gateway in gateways))
 
     def close(self) -> None:
-        for gateway in self.gateways:
-            gateway.end()
-        self.end_balancer()
         self.pebble.close()

@@ -1,21 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The campaign of scripts/soak --certificates: gateways that get certificates from two real CAs.
-
-Each scenario runs this script again, in namespaces of its own.
-"""
+"""Runs five scenarios at once, each in namespaces of its own."""
 
 import argparse
 import contextlib
-import shutil
 import subprocess
-import sys
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-from certificates import scenarios
-from certificates import troubles
-from certificates.gateways import Broken, Site
+from certificates import scenarios, troubles
+from certificates.gateways import Site
+from lab.campaign import chosen, part
+from lab.waiting import Broken
+from lab.workspace import workspace
 
 USUAL = scenarios.USUAL | troubles.USUAL
 ALL = scenarios.ALL | troubles.ALL
@@ -23,39 +18,22 @@ SCENARIOS = {scenario.__name__: scenario for scenario in ALL}
 AT_ONCE = 5
 
 
-def run(name: str, programs: Path, earlier: Path | None) -> int:
-    folder, scenario = Path(tempfile.mkdtemp(prefix="pingd-certificates-")), SCENARIOS[name]
-    with contextlib.closing(Site(programs, folder, **ALL[scenario])) as site:
-        site.earlier = earlier
+def run_scenario(name: str, options: argparse.Namespace) -> None:
+    scenario = SCENARIOS[name]
+    with (workspace("certificates") as space,
+          contextlib.closing(Site(space, options.programs, **ALL[scenario])) as site):
+        site.earlier = options.upgrade_from
         try:
             print(f"{name}: {scenario(site)}", flush=True)
         except Broken as error:
-            print(f"{name}: BROKEN: {error}\nThe logs are {folder}/*.log", flush=True)
-            return 1
-    shutil.rmtree(folder)
-    return 0
+            raise Broken(f"{name}: {error}") from error
 
 
-def run_apart(name: str) -> int:
-    return subprocess.call(
-        ["unshare", "--net", "--pid", "--mount-proc", "--kill-child", sys.executable, "-B",
-         *sys.argv, "--inside", name])
-
-
-def main() -> int:
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--programs", type=Path, required=True)
-    parser.add_argument("--only", action="append", choices=SCENARIOS)
-    parser.add_argument("--inside", choices=SCENARIOS)
-    parser.add_argument("--upgrade-from", type=Path)
-    options = parser.parse_args()
-    if options.inside:
-        return run(options.inside, options.programs, options.upgrade_from)
+def run(options: argparse.Namespace) -> int:
+    if options.part:
+        run_scenario(options.part, options)
+        return 0
     usual = [troubles.upgrade] if options.upgrade_from else USUAL
-    names = options.only or [scenario.__name__ for scenario in usual]
+    names = chosen(options.only, SCENARIOS) or [scenario.__name__ for scenario in usual]
     with ThreadPoolExecutor(AT_ONCE) as pool:
-        return int(any(list(pool.map(run_apart, names))))
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+        return int(any(list(pool.map(subprocess.call, map(part, names)))))

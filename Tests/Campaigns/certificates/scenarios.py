@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import Any
 
 from certificates.authority import Exchange
-from kills.cluster import NO_ANSWER
-from certificates.gateways import HOSTS, SITE, Gateway, Site, check, expect
+from certificates.gateways import HOSTS, SITE, Gateway, Site, expect
+from lab.waiting import NO_ANSWER, check
 
 # Longer than a gateway waits before its first order.
 QUIET_SECONDS = 14
@@ -47,9 +47,9 @@ def first_start(site: Site) -> str:
     seconds = time.monotonic() - begin
     check("<h1>teapots</h1>" in open_in_chromium(site), "Chromium does not open the site")
     first = site.gateways[0]
-    expect("all to be well", lambda: first.pingctl("status").returncode == 0)
+    expect("all to be well", lambda: first.tell("status").returncode == 0)
     expect("the list", lambda: re.search(
-        rf"{SITE} +acme +valid +Pebble .* gw1,gw2,gw3", first.pingctl("certificates").stdout))
+        rf"{SITE} +acme +valid +Pebble .* gw1,gw2,gw3", first.tell("certificates").stdout))
     for path in first.data / "acme-account.json", *(first.data / "certificates").iterdir():
         check(not path.exists() or path.stat().st_mode & 0o77 == 0, f"others can read {path}")
     for round_number in range(20):
@@ -184,7 +184,7 @@ def broken_challenge(site: Site) -> str:
     expect("the error at every gateway", lambda: all(
         "connection refused" in one.findings()["certificate-failing"]["summary"]
         for one in site.gateways))
-    listing = site.gateways[0].pingctl("certificates")
+    listing = site.gateways[0].tell("certificates")
     check(listing.returncode == 1 and "  test  port 80" in listing.stdout
           and "  next  Check" in listing.stdout, listing.stdout)
     for _ in range(2):
@@ -224,7 +224,7 @@ def wrong_authority(site: Site) -> str:
             words in one.row(host)["error"] for one in site.gateways))
     check(len(site.authority.orders(HOSTS[1])) == 1, "a reload has ended Retry-After")
     check(site.agree() == certificate and site.visit() == 200, "the first host has suffered")
-    shown = site.gateways[0].pingctl("certificates").stdout + site.gateways[0].log.read_text()
+    shown = site.gateways[0].tell("certificates").stdout + site.gateways[0].log.read_text()
     check("\x1b" not in shown and len(site.gateways[0].row(HOSTS[1])["error"]) <= 600, shown)
     return "four faults are reported, and the first host is served"
 

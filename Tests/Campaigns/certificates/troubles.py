@@ -12,9 +12,11 @@ import threading
 import time
 from typing import Any
 
-from certificates.authority import ROUTER, Exchange, StepCA
-from certificates.gateways import HOSTS, SITE, Gateway, Site, check, expect
+from certificates.authority import Exchange, StepCA
+from certificates.gateways import HOSTS, SITE, Gateway, Site, expect
 from certificates.scenarios import QUIET_SECONDS, Scenario, openssl
+from lab.network import ROUTER
+from lab.waiting import check
 
 
 def public_key(certificate: bytes) -> bytes:
@@ -24,7 +26,7 @@ def public_key(certificate: bytes) -> bytes:
 def renew(site: Site, gateway: Gateway) -> str:
     """Runs the operator's command, and returns what it says."""
     former = site.agree()
-    result = gateway.pingctl("certificates", "renew", SITE)
+    result = gateway.tell("certificates", "renew", SITE)
     check(result.returncode == 0, f"renew has failed: {result.stdout}{result.stderr}")
     check(public_key(site.agree()) != public_key(former), "the key is the same")
     return result.stdout
@@ -65,7 +67,7 @@ def trial(site: Site) -> str:
         expect("the trial's result", lambda: all(
             "Caddy" in one.row()["trialIssuer"] and one.row(HOSTS[1])["untrusted"]
             for one in site.gateways))
-    check("Visitors keep the one above" in first.pingctl("certificates").stdout, "no result")
+    check("Visitors keep the one above" in first.tell("certificates").stdout, "no result")
     expect("the finding", lambda: first.findings()["certificate-untrusted"]["subject"] == HOSTS[1])
     first.end(signal.SIGTERM)
     first.start()
@@ -111,11 +113,11 @@ def mistakes(site: Site) -> str:
     del gateway.settings["public-acme-directory"]
     gateway.reload()
     expect_error("the domain is forbidden", "address in public-acme")
-    result = gateway.pingctl("certificates", "renew", SITE)
+    result = gateway.tell("certificates", "renew", SITE)
     check(result.returncode == 1 and "the domain is forbidden" in result.stdout, result.stdout)
     gateway.settings["public-acme"] = "ops@shop.test"
     gateway.reload()
-    expect("the crash", lambda: not gateway.process)
+    expect("the crash", lambda: not gateway.is_running)
     gateway.start()
     expect("the pause after the crash", lambda: gateway.row()["nextOrderAt"])
     gateway.reload()
@@ -154,7 +156,7 @@ def sick_stores(site: Site) -> str:
             frozen.process.send_signal(signal.SIGSTOP)
 
     site.authority.edit = freeze
-    frozen.pingctl("certificates", "renew", SITE, "--no-wait")
+    frozen.tell("certificates", "renew", SITE, "--no-wait")
     site.expect_members([hanging, damaged])
     site.balance(among=[hanging, damaged])
     expect("the renewal", lambda: hanging.shown() == damaged.shown() != certificate)

@@ -1,9 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The campaign of scripts/guest, whose help describes it.
-
-Runs as root of a network namespace of its own. Exits with 1 if pingd has done harm, and with 2 if
-the control has failed, so that nothing can be said.
-"""
+"""Has a cluster with guests and its control take the same steps, and compares their servers."""
 
 import argparse
 import os
@@ -20,10 +16,12 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from kills.cluster import NO_ANSWER, until
 from guest.harm import Record, complaints, count_traffic, harms, table, traffic_of
-from guest.members import Agent, ConsulAgent, Member, Node, SerfAgent, new_key
+from guest.members import Agent, ConsulAgent, Guest, Member, SerfAgent
+from lab.campaign import chosen
 from lab.network import Network, address
+from lab.node import new_key
+from lab.waiting import NO_ANSWER, until
 
 SERVERS = ("server1", "server2", "server3")
 CLIENTS = ("client1", "client2")
@@ -106,7 +104,7 @@ class Host:
         before = self.servers[0].keys()
         former = set().union(*before)
         refusal = member.replace_keys(former)
-        if refusal and isinstance(member, Node) and self.servers[0].keys() == before:
+        if refusal and isinstance(member, Guest) and self.servers[0].keys() == before:
             print(f"  pingctl has changed nothing: {refusal}", flush=True)
             refusal = self.servers[0].replace_keys(former)
         after = self.servers[0].keys()
@@ -181,14 +179,14 @@ def compare(hosts: list[Host], steps: list[Step]) -> int:
     return 2 if control.faults else int(bool(found))
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser()
-    for program in "--pingd", "--consul", "--serf":
-        parser.add_argument(program, type=Path)
-    parser.add_argument("--rounds", type=int, default=2)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
-    options = parser.parse_args()
-    print("seed", options.seed, flush=True)
+def run(options: argparse.Namespace) -> int:
+    kinds = {"consul": (ConsulAgent, options.consul or shutil.which("consul")),
+             "serf": (SerfAgent, shutil.which("serf"))}
+    programs = [(title, *kinds[title]) for title in chosen(options.only, kinds) or kinds]
+    if not all(program for *_, program in programs):
+        print("soak: there is no consul in PATH, and Debian 12 has no package of it. Name one with "
+              "--consul PROGRAM, or use --only serf", file=sys.stderr)
+        return 69
     os.umask(0o077)
     draws = random.Random(options.seed)
     steps = [("join", name) for name in GUESTS]
@@ -201,15 +199,12 @@ def main() -> int:
         return kind(name, program, address(number), network.on(number), place)
 
     code = 0
-    for title, kind, program in (("consul", ConsulAgent, options.consul),
-                                 ("serf", SerfAgent, options.serf)):
-        if not program:
-            continue
+    for title, kind, program in programs:
         print(f"Beside {title}:", flush=True)
         hosts = [
             Host({name: member(name, *(guest if name in GUESTS else (kind, program)), place)
                   for name in NAMES})
-            for guest, place in [((Node, options.pingd), folder / title / "pingd"),
+            for guest, place in [((Guest, options.pingd), folder / title / "pingd"),
                                  ((kind, program), folder / title / "control")]
         ]
         try:
@@ -224,7 +219,3 @@ def main() -> int:
     if not code:
         shutil.rmtree(folder)
     return code
-
-
-if __name__ == "__main__":
-    sys.exit(main())

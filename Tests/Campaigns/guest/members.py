@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The programs of scripts/guest, each on a host of its own: Serf, Consul and pingd."""
+"""The members of a cluster, each on a host of its own: Serf, Consul and pingd."""
 
-import base64
 import json
-import os
 import re
 import signal
 import subprocess
@@ -12,16 +10,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from kills.cluster import UnixConnection
+from lab.node import Node, UnixConnection, new_key
+from lab.workspace import Process, Workspace
 
 GOSSIP_PORT = 8301
 QUEUES = ("intent", "event", "query")
 # Commands on keys are queries, and fail when gossip misses a member. An operator repeats them.
 KEY_ATTEMPTS = 3
-
-
-def new_key() -> str:
-    return base64.b64encode(os.urandom(32)).decode()
 
 
 class Member:
@@ -36,24 +31,22 @@ class Member:
         self.name, self.program, self.address, self.inside = name, program, address, inside
         self.folder = folder / name
         self.folder.mkdir(parents=True)
-        self.log, self.keyring = self.folder / "log", self.folder / "keyring"
+        self.space = Workspace(self.folder)
+        self.log, self.keyring = self.folder / f"{name}.log", self.folder / "keyring"
         self.socket = self.folder / "api"
-        self.process: subprocess.Popen[bytes] | None = None
+        self.process: Process | None = None
 
-    def arguments(self, key: str, seed: "Member") -> list[str]:
+    def start_process(self, key: str, seed: "Member") -> Process:
         raise NotImplementedError
 
     def start(self, key: str, seed: "Member") -> None:
         """Joins `seed`. Like an operator, gives the member the key that the cluster has now."""
         self.keyring.write_text(json.dumps([key]))
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                [*self.inside, self.program, *self.arguments(key, seed)], stdout=log, stderr=log)
+        self.process = self.start_process(key, seed)
 
     def end(self, number: signal.Signals) -> None:
-        if self.process and self.process.poll() is None:
-            self.process.send_signal(number)
-            self.process.wait(60)
+        if self.process:
+            self.process.end(number)
 
     def run(self, *words: str | Path) -> subprocess.CompletedProcess[str]:
         return subprocess.run([*self.inside, *words], capture_output=True, text=True, timeout=120,
@@ -69,6 +62,12 @@ class Agent(Member):
 
     # The subcommand that changes keys.
     keys_command: str
+
+    def arguments(self, key: str, seed: Member) -> list[str]:
+        raise NotImplementedError
+
+    def start_process(self, key: str, seed: Member) -> Process:
+        return self.space.start(self.name, [*self.inside, self.program, *self.arguments(key, seed)])
 
     def tell(self, *words: str) -> str:
         done = self.run(self.program, *words)
@@ -181,19 +180,21 @@ class ConsulAgent(Agent):
         return len(servers) == 3 and bool(self.ask("GET", "status/leader"))
 
 
-class Node(Member):
+class Guest(Member):
     """pingd, with the tags of docs/recipes/consul.md, which mean nothing to Serf."""
 
-    def arguments(self, key: str, seed: Member) -> list[str]:
-        return ["--serf", "--name", self.name, "--bind", f"{self.address}:{GOSSIP_PORT}",
-                "--join", f"{seed.address}:{GOSSIP_PORT}", "--keyring", str(self.keyring),
-                "--http", f"unix:{self.socket}", "--meta", "role=node", "--meta", "dc=dc1",
-                "--meta", f"id={uuid.uuid5(uuid.NAMESPACE_DNS, self.name)}"]
+    def start_process(self, key: str, seed: Member) -> Process:
+        self.node = Node(
+            self.space, self.program, self.name, f"{self.address}:{GOSSIP_PORT}", "--serf",
+            "--join", f"{seed.address}:{GOSSIP_PORT}", "--keyring", self.keyring,
+            "--meta", "role=node", "--meta", "dc=dc1",
+            "--meta", f"id={uuid.uuid5(uuid.NAMESPACE_DNS, self.name)}", before=self.inside)
+        self.node.start()
+        return self.node.process
 
     def replace_keys(self, former: set[str]) -> str:
-        pingctl = self.program.with_name("pingctl")
         for _ in range(KEY_ATTEMPTS):
-            done = self.run(pingctl, "keys", "rotate", "--url", f"unix:{self.socket}")
+            done = self.run(*self.node.pingctl("keys", "rotate"))
             if done.returncode == 0:
                 return ""
         return f"exit code {done.returncode}: {done.stderr.strip()}"

@@ -3,9 +3,11 @@
 
 import os
 import subprocess
-import time
 from pathlib import Path
 
+from lab.node import Node
+from lab.waiting import check, expect
+from lab.workspace import Process, Workspace
 from proxies.exchanges import Exchange
 from proxies.visitors import HOST, visit
 
@@ -62,10 +64,10 @@ http {{
 
 
 class Fronts:
-    def __init__(self, programs: Path, folder: Path) -> None:
-        self.programs, self.folder = programs, folder
-        self.processes: dict[str, subprocess.Popen] = {}
-        self.pem = folder / "site.pem"
+    def __init__(self, space: Workspace, pingd: Path) -> None:
+        self.space, self.folder, self.pingd = space, space.folder, pingd
+        self.processes: dict[str, Process] = {}
+        self.pem = self.folder / "site.pem"
         made = subprocess.run(
             ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
              "-nodes", "-subj", f"/CN={HOST}", "-addext", f"subjectAltName=DNS:{HOST}",
@@ -73,21 +75,16 @@ class Fronts:
         self.pem.write_bytes(made.stdout)
         self.pem.chmod(0o600)
 
-    def run(self, name: str, *command: str | Path) -> None:
-        with open(self.folder / f"{name}.log", "ab") as log:
-            self.processes[name] = subprocess.Popen(
-                command, cwd=self.folder, stdout=log, stderr=log,
-                env=os.environ | {"HOME": str(self.folder), "OPENSSL_CONF": "/dev/null",
-                                  "PATH": os.environ["PATH"] + ":/usr/sbin"})
-
     def start_node(self, name: str, port: int, *options: str) -> None:
         """Its API is on the port + 2. plain.test has no certificate, and so no redirect."""
-        self.run(name, self.programs / "pingd", "--name", name, "--bind", f"127.0.0.1:{port + 3}",
-                 "--http", f"127.0.0.1:{port + 2}", "--public-listen", f"127.0.0.1:{port}",
-                 "--public-listen", f"https://127.0.0.1:{port + 1}", "--public-cert", self.pem,
-                 "--publish", f"{HOST}=shop", "--publish", "plain.test=shop",
-                 "--access-log", f"{name}.access", *options)
-        self.wait_for(name, port)
+        node = Node(self.space, self.pingd, name, f"127.0.0.1:{port + 3}",
+                    "--public-listen", f"127.0.0.1:{port}",
+                    "--public-listen", f"https://127.0.0.1:{port + 1}", "--public-cert", self.pem,
+                    "--publish", f"{HOST}=shop", "--publish", "plain.test=shop",
+                    "--access-log", self.folder / f"{name}.access", *options, port=port + 2)
+        node.start()
+        self.processes[name] = node.process
+        self.expect_serving(name, port)
 
     def start(self) -> None:
         application = f"127.0.0.1:{APPLICATION}"
@@ -100,17 +97,14 @@ class Fronts:
             file = self.folder / f"{name}.conf"
             file.write_text(text.format(port=PEERS[name], secure=PEERS[name] + 1, pem=self.pem,
                                         application=application))
-            self.run(name, *command, file)
-            self.wait_for(name, PEERS[name])
+            self.processes[name] = self.space.start(
+                name, [*command, file], cwd=self.folder,
+                env=os.environ | {"HOME": str(self.folder), "OPENSSL_CONF": "/dev/null"})
+            self.expect_serving(name, PEERS[name])
 
-    def wait_for(self, name: str, port: int) -> None:
-        end = time.monotonic() + 60
-        while visit(port, Exchange("tls"), "/") != (200, "whole"):
-            if time.monotonic() > end or self.processes[name].poll() is not None:
-                raise SystemExit(f"{name} does not serve; see {self.folder}/{name}.log")
-            time.sleep(0.1)
+    def expect_serving(self, name: str, port: int) -> None:
+        def serves() -> bool:
+            check(self.processes[name].poll() is None, f"{name} has ended")
+            return visit(port, Exchange("tls"), "/") == (200, "whole")
 
-    def close(self) -> None:
-        for process in self.processes.values():
-            process.kill()
-            process.wait()
+        expect(f"{name} to serve", serves)

@@ -11,6 +11,7 @@ from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 
 import h2.events
+
 from proxies.application import Application
 from proxies.exchanges import Exchange, content
 from proxies.fronts import OWN, Fronts

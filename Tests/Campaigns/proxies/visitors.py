@@ -14,6 +14,7 @@ import h2.config
 import h2.connection
 import h2.events
 import h2.exceptions
+
 from proxies.application import read_body, read_fields
 from proxies.exchanges import Exchange, content, state
 

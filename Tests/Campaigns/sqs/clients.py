@@ -15,7 +15,8 @@ from typing import Any
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
-from sqs.nodes import TOKEN, TOOLS, Site, client, error_of, expect, wait_for
+from lab.waiting import expect
+from sqs.nodes import TOKEN, TOOLS, Site, client, error_of, equal
 
 UNSUPPORTED = "AWS.SimpleQueueService.UnsupportedOperation"
 
@@ -30,24 +31,24 @@ def both_protocols(site: Site) -> None:
     sent = sqs.send_message(QueueUrl="mixed", MessageBody="grüß", MessageAttributes={
         "trace": {"DataType": "String", "StringValue": "a1"}})
     job = site.api(2, "/queues/mixed/lease", method="POST")["jobs"][0]
-    expect((job["id"], job["text"], job["attributes"], job["attempts"]),
+    equal((job["id"], job["text"], job["attributes"], job["attempts"]),
            (uuid.UUID(sent["MessageId"]).hex, "grüß", {"trace": "a1"}, 10_000), "the job")
     shown = subprocess.run(
         [site.pingd.with_name("pingctl"), "queues", "show", "mixed", sent["MessageId"], "--url",
          "http://127.0.0.1:5101", "--token-file", site.tokens], capture_output=True, text=True)
-    expect("grüß" in shown.stdout, True, f"pingctl queues show, with {shown.stderr}")
+    equal("grüß" in shown.stdout, True, f"pingctl queues show, with {shown.stderr}")
     site.api(2, "/queues/mixed/ack", {"tokens": [job["token"]]})
 
     site.api(3, "/queues/mixed/jobs", {"base64": "/wA="})
     message = take(sqs, "mixed")
-    expect((message["Body"], message["MessageAttributes"]["pingd.encoding"]["StringValue"]),
+    equal((message["Body"], message["MessageAttributes"]["pingd.encoding"]["StringValue"]),
            ("/wA=", "base64"), "bytes that are no text")
 
     site.api(3, "/queues/limited/settings", {"attempts": 1}, "PATCH")
     sqs.send_message(QueueUrl="limited", MessageBody="a")
     handle = take(sqs, "limited")["ReceiptHandle"]
     sqs.change_message_visibility(QueueUrl="limited", ReceiptHandle=handle, VisibilityTimeout=0)
-    expect(site.api(1, "/queues/limited")["dead"], 1, "dead letters by the queue's attempts")
+    equal(site.api(1, "/queues/limited")["dead"], 1, "dead letters by the queue's attempts")
 
 
 def visibility(site: Site) -> None:
@@ -59,12 +60,12 @@ def visibility(site: Site) -> None:
     first = sqs.receive_message(QueueUrl=queue)["Messages"][0]
     for count in "234":
         message = take(sqs, queue)
-        expect(message["Attributes"]["ApproximateReceiveCount"], count, "the receive count")
-    expect(error_of(sqs.change_message_visibility, QueueUrl=queue, VisibilityTimeout=5,
+        equal(message["Attributes"]["ApproximateReceiveCount"], count, "the receive count")
+    equal(error_of(sqs.change_message_visibility, QueueUrl=queue, VisibilityTimeout=5,
                     ReceiptHandle=first["ReceiptHandle"]),
            "AWS.SimpleQueueService.MessageNotInflight", "an old handle")
     sqs.delete_message(QueueUrl=queue, ReceiptHandle=message["ReceiptHandle"])
-    expect(sqs.receive_message(QueueUrl=queue, WaitTimeSeconds=2).get("Messages"), None, "the rest")
+    equal(sqs.receive_message(QueueUrl=queue, WaitTimeSeconds=2).get("Messages"), None, "the rest")
 
 
 def repeated_send(site: Site) -> None:
@@ -75,7 +76,7 @@ def repeated_send(site: Site) -> None:
             {"amz-sdk-invocation-id": "the-same"}))
         ids.add(sqs.send_message(QueueUrl="once", MessageBody="a")["MessageId"])
     sqs.send_message(QueueUrl="once", MessageBody="b")
-    expect((len(ids), site.api(1, "/queues/once")["waiting"]), (1, 2), "ids and jobs")
+    equal((len(ids), site.api(1, "/queues/once")["waiting"]), (1, 2), "ids and jobs")
 
 
 def limits(site: Site) -> None:
@@ -83,7 +84,7 @@ def limits(site: Site) -> None:
     largest = "ü" * (1 << 19)
     sqs.send_message(QueueUrl="large", MessageBody=largest)
     message = take(sqs, "large")
-    expect((message["Body"] == largest, message["MD5OfBody"]),
+    equal((message["Body"] == largest, message["MD5OfBody"]),
            (True, hashlib.md5(largest.encode()).hexdigest()), "the largest body")
     half = [{"Id": name, "MessageBody": "a" * 600_000} for name in "ab"]
     big = {"a": {"DataType": "Binary", "BinaryValue": bytes(50_000)}}
@@ -102,15 +103,15 @@ def limits(site: Site) -> None:
         (UNSUPPORTED, create, {"QueueName": "refused", "tags": {"a": "b"}}),
     ]:
         place = {} if action == create else {"QueueUrl": "refused"}
-        expect(error_of(action, **place, **parameters), code, str(parameters)[:80])
-    expect([queue for queue in site.api(1, "/queues")["queues"] if "refused" in queue["name"]], [],
+        equal(error_of(action, **place, **parameters), code, str(parameters)[:80])
+    equal([queue for queue in site.api(1, "/queues")["queues"] if "refused" in queue["name"]], [],
            "what refused requests have stored")
     try:
         urlopen(Request(site.url(1), b"Action=ListQueues&Version=2012-11-05"), timeout=60)
     except HTTPError as error:
-        expect(b"only the JSON protocol" in error.read(), True, "the error for Query")
+        equal(b"only the JSON protocol" in error.read(), True, "the error for Query")
     else:
-        expect(200, 400, "the status for Query")
+        equal(200, 400, "the status for Query")
 
 
 def strangers_bodies(site: Site) -> None:
@@ -127,10 +128,10 @@ def strangers_bodies(site: Site) -> None:
             stranger = stack.enter_context(socket.create_connection(("127.0.0.1", 5201), 60))
             stranger.sendall(head.encode())
             statuses.append(stranger.recv(100).split()[1])
-        expect(statuses, [b"100"] * 64 + [b"503"] * 6, "the statuses")
+        equal(statuses, [b"100"] * 64 + [b"503"] * 6, "the statuses")
         sqs.send_message(QueueUrl="large", MessageBody="small")
     large = {"QueueUrl": "large", "MessageBody": "a" * 99_999}
-    wait_for("room", lambda: not error_of(sqs.send_message, **large))
+    expect("room", lambda: not error_of(sqs.send_message, **large))
 
 
 def access(site: Site) -> None:
@@ -138,17 +139,17 @@ def access(site: Site) -> None:
     site.tokens.write_text(f"{TOKEN}\n{worker} queue=own\n{reader} read\n")
     site.processes["n1"].send_signal(signal.SIGHUP)
     own, reads = client(site.url(1), worker), client(site.url(1), reader)
-    wait_for("the reload", lambda: error_of(reads.list_queues) is None)
+    expect("the reload", lambda: error_of(reads.list_queues) is None)
     client(site.url(1)).create_queue(QueueName="other")
     queue = own.create_queue(QueueName="own")["QueueUrl"]
-    expect(own.list_queues()["QueueUrls"], [queue], "the queues of a token")
+    equal(own.list_queues()["QueueUrls"], [queue], "the queues of a token")
     for action, parameters in [
         (own.send_message, {"QueueUrl": "other", "MessageBody": "a"}),
         (own.purge_queue, {"QueueUrl": queue}), (own.delete_queue, {"QueueUrl": queue}),
         (reads.receive_message, {"QueueUrl": queue}), (reads.create_queue, {"QueueName": "new"}),
     ]:
-        expect(error_of(action, **parameters), "AccessDenied", action.__name__)
-    expect(error_of(client(site.url(1), "wrong").list_queues), "SignatureDoesNotMatch", "wrong key")
+        equal(error_of(action, **parameters), "AccessDenied", action.__name__)
+    equal(error_of(client(site.url(1), "wrong").list_queues), "SignatureDoesNotMatch", "wrong key")
 
     # A recorded signature is good for no other body, and for no other action.
     purge = {"X-Amz-Target": "AmazonSQS.PurgeQueue"}
@@ -157,19 +158,19 @@ def access(site: Site) -> None:
         forger = client(site.url(1))
         forger.meta.events.register(
             "before-send", lambda request, change=change, **_: change(request))
-        expect(error_of(forger.receive_message, QueueUrl=queue), "SignatureDoesNotMatch", "forged")
+        equal(error_of(forger.receive_message, QueueUrl=queue), "SignatureDoesNotMatch", "forged")
 
     with ThreadPoolExecutor() as pool:
         poll = pool.submit(error_of, own.receive_message, QueueUrl=queue, WaitTimeSeconds=20)
-        wait_for("the poll", lambda: site.api(1, "/queues/own")["workers"])
+        expect("the poll", lambda: site.api(1, "/queues/own")["workers"])
         site.tokens.write_text(TOKEN + "\n")
         site.processes["n1"].send_signal(signal.SIGHUP)
-        wait_for("the reload", lambda: error_of(reads.list_queues))
+        expect("the reload", lambda: error_of(reads.list_queues))
         site.api(2, "/queues/own/jobs", {"text": "a"})
-        expect(poll.result(), "SignatureDoesNotMatch", "a poll whose token was taken away")
-    expect(take(client(site.url(1)), queue)["Attributes"]["ApproximateReceiveCount"], "1", "count")
+        equal(poll.result(), "SignatureDoesNotMatch", "a poll whose token was taken away")
+    equal(take(client(site.url(1)), queue)["Attributes"]["ApproximateReceiveCount"], "1", "count")
     log = (site.folder / "n1.log").read_text()
-    expect(("a token was refused" in log, "0123456789" in log), (True, False), "the log")
+    equal(("a token was refused" in log, "0123456789" in log), (True, False), "the log")
 
 
 def command_line(site: Site) -> None:
@@ -180,9 +181,9 @@ def command_line(site: Site) -> None:
     queue = ["--queue-url", aws("create-queue", "--queue-name", "shell")["QueueUrl"]]
     aws("send-message", *queue, "--message-body", "teapot")
     message = aws("receive-message", *queue)["Messages"][0]
-    expect(message["Body"], "teapot", "the body")
+    equal(message["Body"], "teapot", "the body")
     aws("delete-message", *queue, "--receipt-handle", message["ReceiptHandle"])
-    expect(site.api(1, "/queues/shell")["running"], 0, "running jobs")
+    equal(site.api(1, "/queues/shell")["running"], 0, "running jobs")
 
 
 def over_tls(site: Site) -> None:
@@ -197,10 +198,10 @@ def over_tls(site: Site) -> None:
     url = site.url(5).replace("http", "https")
     sqs = client(url, verify=str(pem))
     queue = sqs.create_queue(QueueName="secret")["QueueUrl"]
-    expect(queue, f"{url}/000000000000/secret", "the URL")
+    equal(queue, f"{url}/000000000000/secret", "the URL")
     sqs.send_message(QueueUrl=queue, MessageBody="a", MessageAttributes={
         "key": {"DataType": "Binary.key", "BinaryValue": base64.b64decode("/wA=")}})
-    expect(take(sqs, queue, MessageAttributeNames=["All"])["MessageAttributes"],
+    equal(take(sqs, queue, MessageAttributeNames=["All"])["MessageAttributes"],
            {"key": {"DataType": "Binary.key", "BinaryValue": b"\xff\0"}}, "the attributes")
     site.end("n5", signal.SIGTERM)
 
@@ -214,15 +215,15 @@ def polls_without_holders(site: Site) -> None:
         site.processes[name].send_signal(signal.SIGSTOP)
     end = time.monotonic() + 8
     while time.monotonic() < end:
-        expect(error_of(sqs.receive_message, QueueUrl="frozen", WaitTimeSeconds=1), None, "a poll")
+        equal(error_of(sqs.receive_message, QueueUrl="frozen", WaitTimeSeconds=1), None, "a poll")
     for name in holders:
         site.processes[name].send_signal(signal.SIGCONT)
     site.wait_for_members(1, 2, 3)
     with ThreadPoolExecutor() as pool:
         poll = pool.submit(error_of, sqs.receive_message, QueueUrl="last", WaitTimeSeconds=20)
-        wait_for("the poll", lambda: site.api(number, "/queues/last")["workers"])
+        expect("the poll", lambda: site.api(number, "/queues/last")["workers"])
         site.end(f"n{number}", signal.SIGTERM)
-        expect(poll.result(), None, "a poll at a node that stops")
+        equal(poll.result(), None, "a poll at a node that stops")
     site.start(number)
     site.wait_for_members(1, 2, 3)
 
@@ -240,9 +241,9 @@ def start_without_holders(site: Site) -> None:
         sqs.create_queue(QueueName="orphan", Attributes={"MaximumMessageSize": "262144"}),
         sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])]
     facts = [response["ResponseMetadata"] for response in responses]
-    expect(["pingd-incomplete" in each["HTTPHeaders"] for each in facts[1:]], [True] * 3, "doubts")
-    expect(len({uuid.UUID(each["RequestId"]) for each in facts}), 4, "different request ids")
-    expect(error_of(sqs.send_message, QueueUrl=url, MessageBody="x"), None, "the send")
+    equal(["pingd-incomplete" in each["HTTPHeaders"] for each in facts[1:]], [True] * 3, "doubts")
+    equal(len({uuid.UUID(each["RequestId"]) for each in facts}), 4, "different request ids")
+    equal(error_of(sqs.send_message, QueueUrl=url, MessageBody="x"), None, "the send")
     for holder in holders:
         site.start(holder)
     site.wait_for_members(1, 2, 3)
@@ -252,7 +253,7 @@ def behind_a_proxy(site: Site) -> None:
     sqs = client(site.url(1))
     sqs.meta.events.register(
         "before-send", lambda request, **_: request.headers.update({"X-Forwarded-Proto": "https"}))
-    expect(sqs.create_queue(QueueName="proxied")["QueueUrl"],
+    equal(sqs.create_queue(QueueName="proxied")["QueueUrl"],
            site.url(1).replace("http", "https") + "/000000000000/proxied", "the URL")
 
 

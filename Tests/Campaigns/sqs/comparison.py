@@ -11,7 +11,8 @@ from typing import Any
 
 from botocore.exceptions import ClientError
 
-from sqs.nodes import TOOLS, Failure, Site, client, wait_for
+from lab.waiting import Broken, expect
+from sqs.nodes import TOOLS, Site, client
 
 MOTO = "http://127.0.0.1:5300"
 MISSING = "AWS.SimpleQueueService.NonExistentQueue"
@@ -172,7 +173,7 @@ def answer(step: Step, side: Side) -> Any:
 
 def compare(site: Site, seeds: range, steps: int = 40) -> None:
     site.run("moto", TOOLS / "moto_server", "--host", "127.0.0.1", "--port", "5300")
-    wait_for("moto", lambda: "Running on" in (site.folder / "moto.log").read_text())
+    expect("moto", lambda: "Running on" in (site.folder / "moto.log").read_text())
     reasons: Counter[str] = Counter()
     for seed in seeds:
         draw, name = random.Random(seed), f"s{seed}-"
@@ -184,7 +185,7 @@ def compare(site: Site, seeds: range, steps: int = 40) -> None:
             if own != other:
                 reason = REASONS.get((label, str(own), str(other)))
                 if reason is None:
-                    raise Failure(f"seed {seed}, step {index} ({label}): {own}; moto: {other}")
+                    raise Broken(f"seed {seed}, step {index} ({label}): {own}; moto: {other}")
                 reasons[reason] += 1
             elif label == "receive":
                 running += sorted(own)

@@ -12,7 +12,9 @@ from pathlib import Path
 
 from celery import Celery
 
-from sqs.nodes import TOKEN, TOOLS, Site, client, expect, wait_for
+from lab import REPOSITORY
+from lab.waiting import expect
+from sqs.nodes import TOKEN, TOOLS, Site, client, equal
 
 # The node whose name makes it the first holder of the queue "celery".
 NEWCOMER = 7
@@ -25,16 +27,16 @@ def runs(site: Site, name: str) -> Counter[str]:
 
 def dramatiq(site: Site) -> None:
     site.run("sender", sys.executable, "-m", "dramatiq_tasks", ENDPOINT=site.url(1))
-    expect(site.processes.pop("sender").wait(), 0, "the exit code of Dramatiq's sender")
+    equal(site.processes.pop("sender").wait(), 0, "the exit code of Dramatiq's sender")
     site.run("dramatiq", TOOLS / "dramatiq", "--processes", "1", "dramatiq_tasks",
              ENDPOINT=site.url(2))
-    wait_for("Dramatiq's messages", lambda: len(runs(site, "dramatiq")) == 50)
+    expect("Dramatiq's messages", lambda: len(runs(site, "dramatiq")) == 50)
     site.end("dramatiq")
-    expect(runs(site, "dramatiq").total(), 50, "runs")
+    equal(runs(site, "dramatiq").total(), 50, "runs")
 
 
 def write_recipe(site: Site, addition: str = "") -> None:
-    page = (Path(__file__).parents[3] / "docs/recipes/celery.md").read_text()
+    page = (REPOSITORY / "docs/recipes/celery.md").read_text()
     parts = re.findall(r"tasks.py <<'END'\n(.*?)^END", page, re.DOTALL | re.MULTILINE)
     (site.folder / "tasks.py").write_text("".join(parts) + addition)
 
@@ -70,26 +72,26 @@ def slow(number):
              "for number in range(18):\n"
              "    while number == 9 and not os.path.exists('go-on'): time.sleep(0.1)\n"
              "    tasks.slow.delay(number)", CELERY_BROKER_URL=brokers(1))
-    wait_for("the first tasks", lambda: site.api(3, "/queues/rolling")["waiting"] == 9)
+    expect("the first tasks", lambda: site.api(3, "/queues/rolling")["waiting"] == 9)
     site.start(1)
     site.wait_for_members(1, 2, 3)
     site.end("n2", signal.SIGTERM)
     (site.folder / "go-on").touch()
-    expect(site.processes.pop("sender").wait(), 0, "the exit code of the sender")
+    equal(site.processes.pop("sender").wait(), 0, "the exit code of the sender")
     site.start(2)
     site.wait_for_members(1, 2, 3)
     lease = client(site.url(1)).get_queue_attributes(
         QueueUrl=f"{site.url(1)}/000000000000/rolling", AttributeNames=["VisibilityTimeout"])
-    expect(lease["Attributes"], {"VisibilityTimeout": str(timeout)}, "the lease")
+    equal(lease["Attributes"], {"VisibilityTimeout": str(timeout)}, "the lease")
     for number in (1, 2, 3):
         site.run(f"slow{number}", TOOLS / "celery", "--app", "tasks", "worker", "--concurrency",
                  "2", CELERY_BROKER_URL=brokers(number), C_FORCE_ROOT="1")
     for number in (1, 2, 3):
-        wait_for("further tasks", lambda least=4 * number: len(runs(site, "rolling")) > least,
+        expect("further tasks", lambda least=4 * number: len(runs(site, "rolling")) > least,
                  60 + 2 * timeout)
         restart(number)
-    wait_for("all tasks", lambda: site.api(1, "/queues/rolling")["bytes"] == 0, 60 + 4 * timeout)
-    expect(runs(site, "rolling"), Counter(map(str, range(18))), "the runs of each task")
+    expect("all tasks", lambda: site.api(1, "/queues/rolling")["bytes"] == 0, 60 + 4 * timeout)
+    equal(runs(site, "rolling"), Counter(map(str, range(18))), "the runs of each task")
     for number in (1, 2, 3):
         site.end(f"slow{number}")
 
@@ -108,8 +110,8 @@ def celery_beside_a_restart(site: Site) -> None:
             site.start(1)
             site.wait_for_members(1, 2, 3)
         Celery(broker=broker).send_task("tasks.ship", [order], queue="recipe")
-        wait_for(order, lambda line=f"shipping {order}": site.processes["recipe"].has_said(line))
-        wait_for("its deletion", lambda: site.api(1, "/queues/recipe")["running"] == 0)
+        expect(order, lambda line=f"shipping {order}": site.processes["recipe"].has_said(line))
+        expect("its deletion", lambda: site.api(1, "/queues/recipe")["running"] == 0)
     site.end("recipe")
 
 
@@ -149,14 +151,14 @@ class CeleryRun:
     def finish(self) -> int:
         """Returns the number of runs that were repeated."""
         while (count := self.finished()) < self.sent:
-            wait_for(f"more than {count} of {self.sent} tasks", lambda: self.finished() > count, 90)
+            expect(f"more than {count} of {self.sent} tasks", lambda: self.finished() > count, 90)
         return runs(self.site, "celery").total() - len(runs(self.site, "celery"))
 
     def calm(self) -> None:
         self.send(range(1), through=1)
         self.supervise()
         self.send(range(1, self.tasks), through=2)
-        expect((self.finish(), self.restarts), (0, 0), "repeated runs, and restarts of workers")
+        equal((self.finish(), self.restarts), (0, 0), "repeated runs, and restarts of workers")
 
     def under_faults(self, release: Path | None) -> None:
         site = self.site
@@ -164,12 +166,12 @@ class CeleryRun:
         third, start = 6 - first - second, self.sent
 
         def pause_until(share: float) -> None:
-            wait_for("the sender", lambda: self.finished() >= 0 and (
+            expect("the sender", lambda: self.finished() >= 0 and (
                 sender.done() or self.sent - start >= share * self.tasks), 600)
 
         def settle(*numbers: int) -> None:
             site.wait_for_members(*numbers)
-            wait_for("second copies", lambda: self.finished() and
+            expect("second copies", lambda: self.finished() and
                      site.api(third, "/queues/celery")["onOneDisk"] == 0, 120)
 
         with ThreadPoolExecutor() as pool:
@@ -177,7 +179,7 @@ class CeleryRun:
             pause_until(0.2)
             site.end(f"n{first}")
             end = time.monotonic() + 10
-            wait_for("the takeover", lambda: self.finished() and time.monotonic() > end)
+            expect("the takeover", lambda: self.finished() and time.monotonic() > end)
             site.start(first)
             settle(1, 2, 3)
             pause_until(0.5)
@@ -187,7 +189,7 @@ class CeleryRun:
             pause_until(0.7)
             site.start(NEWCOMER, release=release)
             settle(1, 2, 3, NEWCOMER)
-            expect(site.api(third, "/queues/celery")["holders"][0], f"n{NEWCOMER}", "the holder")
+            equal(site.api(third, "/queues/celery")["holders"][0], f"n{NEWCOMER}", "the holder")
             pause_until(0.85)
             site.end(f"n{NEWCOMER}", signal.SIGTERM)
             site.start(NEWCOMER)

@@ -4,12 +4,7 @@
 # Installs the clients of SQS, and moto to compare with, from PyPI into .build/sqs.
 set -eu
 cd "$(dirname "$0")/../../.."
-tools=.build/sqs wanted=Tests/Campaigns/sqs/requirements.txt
-cmp --silent "$wanted" "$tools/requirements.txt" && exit
-rm -rf "$tools"
-python3 -m venv "$tools"
-"$tools/bin/pip" install --quiet --disable-pip-version-check --requirement "$wanted"
+scripts/parts/pypi.sh .build/sqs Tests/Campaigns/sqs/requirements.txt
 # For the PATH of the pages, which must not get this Python.
-mkdir "$tools/commands"
-ln --symbolic ../bin/aws ../bin/celery "$tools/commands"
-cp "$wanted" "$tools/requirements.txt"
+mkdir -p .build/sqs/commands
+[ -e .build/sqs/commands/celery ] || ln --symbolic ../bin/aws ../bin/celery .build/sqs/commands

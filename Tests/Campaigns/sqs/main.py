@@ -1,22 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The campaign of scripts/soak --sqs: real clients of Amazon SQS on three nodes."""
+"""Starts three nodes, and runs the scenarios one after the other."""
 
 import argparse
-import contextlib
-import random
-import shutil
-import subprocess
-import sys
-import tempfile
 import time
 from collections.abc import Callable
 from functools import partial
-from pathlib import Path
 
-from sqs import clients
-from sqs import frameworks
+from lab.campaign import chosen
+from lab.waiting import Broken
+from lab.workspace import workspace
+from sqs import clients, frameworks
 from sqs.comparison import compare
-from sqs.nodes import Failure, Site
+from sqs.nodes import Site
 
 
 def scenarios(site: Site, options: argparse.Namespace) -> dict[str, Callable[[], None]]:
@@ -35,36 +30,18 @@ def scenarios(site: Site, options: argparse.Namespace) -> dict[str, Callable[[],
     }
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--programs", type=Path, required=True)
-    parser.add_argument("--seed", type=int, default=random.randrange(10 ** 9))
-    parser.add_argument("--tasks", type=int, default=200)
-    parser.add_argument("--sequences", type=int, default=5)
-    parser.add_argument("--timeout", type=int, default=24)
-    parser.add_argument("--only", action="append")
-    parser.add_argument("--upgrade-from", type=Path)
-    options = parser.parse_args()
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    folder = Path(tempfile.mkdtemp(prefix="pingd-sqs-"))
-    with contextlib.closing(Site(options.programs, folder)) as site:
+def run(options: argparse.Namespace) -> None:
+    with workspace("sqs") as space:
+        site = Site(space, options.pingd)
         known = scenarios(site, options)
-        if unknown := set(options.only or []) - set(known):
-            parser.error(f"there is no {unknown.pop()}; use {', '.join(known)}")
+        names = chosen(options.only, known) or known
         for number in (1, 2, 3):
             site.start(number)
         site.wait_for_members(1, 2, 3)
-        for name in options.only or known:
+        for name in names:
             start = time.monotonic()
             try:
                 known[name]()
-            except Failure as failure:
-                print(f"WRONG in {name}, seed {options.seed}: {failure}\nThe logs are in {folder}")
-                return 1
+            except Broken as error:
+                raise Broken(f"{name}: {error}") from error
             print(f"{name}: {time.monotonic() - start:.0f} s", flush=True)
-    shutil.rmtree(folder)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
