@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-from stack.hosts import Broken, expect
+from lab.waiting import Broken, expect
 from restarts.listeners import (
     API,
     APPLICATION,
@@ -226,7 +226,10 @@ def get_self(address: Address, timeout: float) -> None:
 
 def go_back(machine: Machine, settings: Settings, has_own_unit: bool) -> str:
     """Returns what became of the release."""
-    apply(machine, settings | {"http-token-file": "/etc/pingd/tokens"})
+    settings = settings | {"http-token-file": "/etc/pingd/tokens"}
+    apply(machine, settings)
+    # The release cannot open a newer journal. This folder stands for the restored backup.
+    machine.configure(settings | {"data-dir": "/var/lib/pingd/restored"})
     if has_own_unit:
         machine.install("pingd-old")
     else:

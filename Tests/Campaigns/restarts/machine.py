@@ -4,32 +4,24 @@
 import contextlib
 import json
 import os
-import shutil
-import signal
-import subprocess
-import sys
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from stack.hosts import NAMES, Host
-from restarts.listeners import GOSSIP, NAME, Settings, application, text
 from lab.network import Network
+from lab.workspace import Process, Workspace, workspace
+from restarts.listeners import GOSSIP, NAME, Settings, application, text
+from stack.hosts import NAMES, Host
 from stack.packages import Packages
 
 
 class Machine:
-    def __init__(self, folder: Path, network: Network) -> None:
-        self.folder, self.network = folder, network
-        self.processes: list[subprocess.Popen[bytes]] = []
+    def __init__(self, space: Workspace, network: Network) -> None:
+        self.space, self.folder, self.network = space, space.folder, network
         self.has_booted = False
 
-    def start(self, name: str, command: list[str]) -> subprocess.Popen[bytes]:
+    def start(self, name: str, command: list[str]) -> Process:
         """Starts a program without a supervisor."""
-        with open(self.folder / f"{name}.log", "ab") as log:
-            self.processes.append(subprocess.Popen(
-                command, stdout=log, stderr=log, cwd=self.folder, start_new_session=True))
-        return self.processes[-1]
+        return self.space.start(name, command, cwd=self.folder, start_new_session=True)
 
     def boot(self, programs: Path, old: Path | None = None) -> None:
         """Boots systemd, and installs the pingd of `programs`."""
@@ -50,10 +42,6 @@ class Machine:
         (self.host.root / "etc/pingd/pingd.yaml").write_text(json.dumps(own | settings))
 
     def close(self) -> None:
-        for process in self.processes:
-            if process.poll() is None:
-                os.killpg(process.pid, signal.SIGKILL)
-                process.wait()
         if self.has_booted:
             self.host.power_off()
             self.host.save_log()
@@ -61,15 +49,10 @@ class Machine:
 
 @contextlib.contextmanager
 def machine() -> Iterator[Machine]:
-    """Moves this thread to a new host that runs the application. Keeps the logs of a failure."""
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    """Moves this thread to a new host that runs the application."""
     os.umask(0o022)
-    folder, network = Path(tempfile.mkdtemp(prefix="pingd-restarts-")), Network(1)
-    try:
-        with network.entered(0), contextlib.closing(Machine(folder, network)) as one:
-            one.start("application", application(folder))
-            yield one
-    except (Exception, SystemExit):
-        print(f"The logs are in {folder}", file=sys.stderr)
-        raise
-    shutil.rmtree(folder)
+    network = Network(1)
+    with (workspace("restarts") as space, network.entered(0),
+          contextlib.closing(Machine(space, network)) as one):
+        one.start("application", application(space.folder))
+        yield one

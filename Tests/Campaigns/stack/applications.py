@@ -15,9 +15,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from lab import REPOSITORY
 from stack.guide import SQS, Stack
 from stack.hosts import Host
-from stack.packages import REPOSITORY
 from stack.restart_checker import TaskRun
 from stack.steady import RESPONSE_SECONDS, WrongResponse, require
 

@@ -7,11 +7,12 @@ import threading
 import time
 from collections.abc import Iterator
 
+from lab.waiting import Broken, expect
 from stack import actions
 from stack.actions import WEBS, Action
 from stack.disks import PULSE
 from stack.guide import MONITOR, Stack
-from stack.hosts import NAMES, Broken, Host, expect
+from stack.hosts import NAMES, Host
 from stack.restarts import restart, runs_release, upgrade
 from stack.trial import Trial
 

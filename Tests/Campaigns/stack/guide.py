@@ -12,9 +12,11 @@ from pathlib import Path
 from typing import Any
 
 from certificates.authority import Pebble, resolve
-from stack.hosts import NAMES, SITE, Host, expect
+from lab import REPOSITORY
 from lab.network import Network
-from stack.packages import REPOSITORY, Packages
+from lab.waiting import expect
+from stack.hosts import NAMES, SITE, Host
+from stack.packages import Packages
 
 PAGE = (REPOSITORY / "docs/guide.md").read_text()
 DATABASE, MONITOR = "back1", "back2"

@@ -10,35 +10,20 @@ import os
 import shutil
 import signal
 import subprocess
-import time
-from collections.abc import Callable
 from pathlib import Path
 
 from lab.network import Network, address
 from lab.sickness import Disk, Preload
+from lab.waiting import STEP_SECONDS, Broken, expect
 
 NAMES = ["web1", "web2", "back1", "back2", "back3"]
 SITE = "shop.example.com"
-# Far beyond what any step needs, also on a machine that is overloaded.
-STEP_SECONDS = 120
 COPIED_FROM_ETC = ["alternatives", "ld.so.cache", "login.defs", "os-release", "pam.d", "security"]
 MASKED_UNITS = ["console-getty", "ldconfig", "systemd-firstboot", "systemd-logind"]
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "HOME": "/var/admin", "LANG": "C.UTF-8",
                "CURL_CA_BUNDLE": "/srv/guide/trusted.pem",
                # With cgroup v1, systemd in a container can miss the end of a unit's last process.
                "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"}
-
-
-class Broken(Exception):
-    """The stack has not done what the guide or the guarantees say."""
-
-
-def expect(what: str, holds: Callable[[], object], seconds: float = STEP_SECONDS) -> None:
-    end = time.monotonic() + seconds
-    while not holds():
-        if time.monotonic() > end:
-            raise Broken(f"waited {seconds} s for {what}")
-        time.sleep(0.25)
 
 
 def own_control_groups() -> list[Path]:

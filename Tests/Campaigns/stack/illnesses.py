@@ -5,9 +5,10 @@ import contextlib
 import time
 from collections.abc import Callable, Iterator
 
+from lab.waiting import Broken, expect
 from stack.actions import Action, all_of, forwards_of, frozen, rejoin, retire
 from stack.checker import SILENCE_SECONDS, Harm, Outage
-from stack.hosts import NAMES, Broken, Host, expect
+from stack.hosts import NAMES, Host
 from stack.trial import Trial
 
 Illness = Callable[[Trial, Host], contextlib.AbstractContextManager[None]]

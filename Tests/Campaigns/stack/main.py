@@ -1,28 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The campaign of scripts/soak --stack: the guide's shop under planned work and faults.
-
-Runs as root, in a network namespace of its own, which is the router between the hosts.
-"""
+"""Builds the guide's shop, draws the actions, and has the trial judge each."""
 
 import argparse
 import contextlib
 import os
 import random
-import shutil
-import signal
 import ssl
-import subprocess
-import sys
-import tempfile
 import time
 from collections.abc import Iterator
-from pathlib import Path
 
+from lab.campaign import chosen
+from lab.workspace import workspace
 from stack import earlier
 from stack.actions import Action, start_pulses
 from stack.catalogue import ACTIONS, OPENING, is_fault, is_quiet
 from stack.guide import Stack
-from stack.hosts import Broken
 from stack.illnesses import ILLNESSES
 from stack.losses import lose_copies, lose_jobs
 from stack.trial import Trial
@@ -65,7 +57,7 @@ def plan(options: argparse.Namespace, end: float) -> Iterator[tuple[Action, str]
             return
 
 
-def run(stack: Stack, options: argparse.Namespace) -> None:
+def run_trial(stack: Stack, options: argparse.Namespace) -> None:
     end = time.monotonic() + options.minutes * 60
     stack.boot()
     trial = Trial(stack, build(stack), options.seed)
@@ -89,34 +81,9 @@ def run(stack: Stack, options: argparse.Namespace) -> None:
     print(f"nothing is wrong: {trial.summary()}")
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--programs", type=Path, required=True)
-    parser.add_argument("--minutes", type=float, required=True)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
-    parser.add_argument("--upgrade-from", type=Path)
-    parser.add_argument("--plant-loss", action="store_true")
-    parser.add_argument("--plant-lie", action="store_true")
-    parser.add_argument("--planned", action="store_true")
-    parser.add_argument("--only", action="append",
-                        choices=sorted({action.__name__ for action, _ in ACTIONS + ILLNESSES}))
-    options = parser.parse_args()
-    print("seed", options.seed, flush=True)
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+def run(options: argparse.Namespace) -> None:
+    chosen(options.only, sorted({action.__name__ for action, _ in ACTIONS + ILLNESSES}))
     os.umask(0o022)
-    folder, status = Path(tempfile.mkdtemp(prefix="pingd-stack-")), 0
-    stack = Stack(folder, options.programs, options.upgrade_from, can_sicken=is_long(options))
-    with contextlib.closing(stack):
-        try:
-            run(stack, options)
-        except (Broken, subprocess.TimeoutExpired) as error:
-            print(f"BROKEN: {error}\nThe logs are {folder}/*/log", flush=True)
-            return 1
-        except KeyboardInterrupt:
-            status = 130
-    shutil.rmtree(folder)
-    return status
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    with workspace("stack") as space, contextlib.closing(
+            Stack(space.folder, options.programs, options.upgrade_from, is_long(options))) as stack:
+        run_trial(stack, options)

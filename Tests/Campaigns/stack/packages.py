@@ -7,10 +7,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-REPOSITORY = Path(__file__).resolve().parents[3]
+from lab import REPOSITORY
+from lab.releases import commit_of
+
 UNIT = "scripts/packaging/pingd.service"
-# The commit of each release, which has its unit.
-RELEASES = {"0.5.0": "a8b38ac", "0.6.0": "b47e35fc"}
 
 
 def library_folders(programs: list[Path]) -> set[Path]:
@@ -20,10 +20,10 @@ def library_folders(programs: list[Path]) -> set[Path]:
 
 
 def release_of(program: Path) -> str:
-    """The commit of a release still has -dev in its version."""
-    version = subprocess.check_output([program, "--version"], text=True).strip()
-    if (release := version.removesuffix("-dev")) not in RELEASES:
-        sys.exit(f"soak: {program} is {version}, but must be {' or '.join(RELEASES)}")
+    """The programs of 0.3.0 to 0.6.0 have -dev in their version."""
+    release = subprocess.check_output([program, "--version"], text=True).strip().split("-")[0]
+    if [int(part) for part in release.split(".")] < [0, 5]:
+        sys.exit(f"soak: {program} is {release}, but must be 0.5.0 or later")
     return release
 
 
@@ -40,7 +40,7 @@ class Packages:
         if old and self.release:
             sources["pingd-old"] = old
             (self.folder / "pingd-old.service").write_bytes(subprocess.check_output(
-                ["git", "show", f"{RELEASES[self.release]}:{UNIT}"], cwd=REPOSITORY))
+                ["git", "show", f"{commit_of(self.release)}:{UNIT}"], cwd=REPOSITORY))
         for name, source in sources.items():
             shutil.copy(source, self.folder / name)
         self.libraries = library_folders(list(sources.values()))

@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The shop of docs/guide.md on five hosts, under planned work and faults.
+
+Runs the guide's commands in containers with systemd, gunicorn and PostgreSQL. Visitors place orders
+while the seed draws deploys, reloads, restarts, upgrades, reboots, key rotations, kills, freezes,
+power failures, cut links, stopped nodes, shops and workers, an expired certificate, hosts that are
+lost with their disks, and an operator who wipes a host after each "all is well". A round of all
+takes about fifty minutes.
+
+The actions restart and upgrade have further clients, at that host and at another: senders of
+durable messages to all, callers, pools of database connections, and Celery. The run fails if a new
+request fails, a message is missing or doubled, or a finished task runs again. Only the stop of a
+released pingd is excused, until the members know of its successor.
+
+A run of more than two minutes, or one with --only, has illnesses too: hang_disk, fill_disk,
+slow_disk, stall_disk (seconds for each commit), damage_payloads, freeze_holder, set_clock_back,
+set_clock_ahead and slow_links. Each also comes as NAME_during_join and NAME_during_drain. Each host
+is then the first holder of a further queue with steady clients. The run fails if that queue pauses
+for over 10 s, or if its job is lost, changed, early or 20 s late, or is repeated by a holder that
+was frozen or whose disk hung.
+
+Every run fails if a confirmed order has no row or two; if a request or job fails that the
+guarantees cover; if the doctor is well while requests fail, or is not well after the repair; if a
+node's status is well 15 s after visitors are affected or 90 s after jobs are, or warns during
+planned work; or if an alert fires before the first fault. Tests/Campaigns/README.md describes the
+judge of "all is well".
+"""
+
+from lab.campaign import ENDING, SEED, Campaign, Option
+
+CAMPAIGN = Campaign(
+    [Option("--minutes", "N", "how long", 2), SEED,
+     Option("--only", "NAME", "draw only this action, at least once; repeatable"),
+     Option("--planned", "", "draw only planned work, and wait for the alerts that it may raise"),
+     Option("--plant-loss", "", "lose one job on purpose, to see the run fail"),
+     Option("--plant-lie", "", "delete copies of jobs behind a node's back, to see the run fail"),
+     Option("--upgrade-from", "PROGRAM", "instead, start with this pingd of a release from 0.5.0 "
+            "on, its unit and a backlog of jobs, and upgrade node by node")],
+    tools=["systemd-nspawn", "nft", "gunicorn", "pg_createcluster", "prometheus", "jq", "pebble"],
+    install=["Tests/Campaigns/sqs/install.sh"], namespaces=ENDING, needs_root=True, has_disks=True,
+)
