@@ -12,7 +12,7 @@ struct DoctorScoreCommand: AsyncParsableCommand {
         discussion: """
             Prints each draw with a wrong answer, and then the counts. Fails if the doctor has \
             said that all is well during a fault, or is right in fewer than four of five. --plan \
-            and --judge are for scripts/faults, which runs the same draws with real nodes.
+            and --judge are for scripts/soak --doctor, which runs the same draws with real nodes.
             """
     )
 

@@ -5,17 +5,17 @@ The teller is the API of another node, which sends the messages. Beside the read
 pings the node's gossip port as a member would, and another one asks its API.
 """
 
-import argparse
 import http.client
 import json
 import multiprocessing
 import re
-import resource
 import selectors
 import socket
 import struct
 import sys
 import time
+
+from lab.waiting import check
 
 ID = re.compile(rb"\nid: (\d+)\ndata")
 
@@ -176,19 +176,8 @@ def ping(options, told, report):
     report.put((f"ack of a ping, {lost} lost", quantiles(before), quantiles(during)))
 
 
-def main():
-    parser = argparse.ArgumentParser()
-    for name in ("api", "gossip", "name", "teller"):
-        parser.add_argument("--" + name, required=True)
-    for name in ("pid", "readers", "seconds", "rate", "mebibytes"):
-        parser.add_argument("--" + name, type=int, required=True)
-    options = parser.parse_args()
-    hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    if options.readers + 64 > hard:
-        sys.exit(f"{options.readers} readers need {options.readers + 64} descriptors, and {hard} "
-                 "are allowed (ulimit -Hn)")
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-
+def measure(options):
+    """`options` also have the node's api, gossip, name and pid, and the teller's API."""
     told = {name: multiprocessing.Event() for name in ("go", "stop", "done")}
     told["count"] = multiprocessing.Value("Q", 0)
     report = multiprocessing.Queue()
@@ -219,11 +208,5 @@ def main():
     print(f"  memory: {idle / 1024:.1f} MiB idle, at most {largest / 1024:.1f} MiB,"
           f" {(largest - idle) / max(1, len(readers)):.1f} KiB a reader")
     print(f"  {flaws} flaws, {short} readers without all of it")
-    if largest - idle > options.mebibytes * 1024:
-        print(f"  more than {options.mebibytes} MiB beyond idle")
-        sys.exit(1)
-    sys.exit(1 if flaws or short or events == 0 else 0)
-
-
-if __name__ == "__main__":
-    main()
+    check(largest - idle <= options.mebibytes * 1024, f"over {options.mebibytes} MiB beyond idle")
+    check(events and not flaws and not short, "a reader has not got each event once")

@@ -5,8 +5,8 @@ import TestSupport
 import Testing
 
 extension RealPrograms {
-    /// Many readers of events at one node that has other work too; `scripts/crowd` has more of them
-    /// for a minute.
+    /// Many readers of events at one node that has other work too; `scripts/soak --crowd` has
+    /// more of them for a minute.
     @Suite struct EventCrowdTests {
         private static let messages = 200
 

@@ -44,7 +44,7 @@ struct SerfTests {
         try serf.lists("swift1", "left")
     }
 
-    /// A small form of scripts/serf-cluster.
+    /// A small form of scripts/soak --serf.
     @Test func `Serf's tools have nothing to complain about in a mixed cluster`() throws {
         // With the timings of one machine each message is told only twice.
         let answer = ["-profile=lan", "-event-handler=query:load=echo idle"]

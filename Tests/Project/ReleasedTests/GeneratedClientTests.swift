@@ -6,7 +6,7 @@ import Testing
 
 /// Generators of clients understand `openapi.yaml`.
 ///
-/// `scripts/generate-clients` has real ones make clients. This finds the forms that break them, in
+/// `scripts/soak --clients` has real ones make clients. This finds the forms that break them, in
 /// a second and without them.
 @Suite(.scoped) struct GeneratedClientTests {
     @Test func `openapi.yaml has no form that generators of clients break on`() throws {

@@ -4,7 +4,7 @@ import Determinism
 
 /// A cluster with drawn faults, and the judge of what the doctor says about it.
 ///
-/// The simulator and `scripts/faults`, which runs real nodes, share it.
+/// The simulator and `scripts/soak --doctor`, which runs real nodes, share it.
 package struct DoctorDraw: Sendable {
     /// What a doctor has said.
     package struct Answer: Sendable {
