@@ -4,15 +4,13 @@
 Clients ask each node in turn.
 """
 
-import contextlib
 import http.client
 import json
-import tempfile
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 from counting import Nodes
+from lab.workspace import workspace
 
 NODES: int = 3
 
@@ -77,8 +75,8 @@ def work(load: Load, ports: list[int], number: int) -> None:
 
 
 def count(load: Load, program: str) -> int:
-    with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as programs:
-        nodes = Nodes(program, Path(name), programs, NODES, has_disks=True)
+    with workspace("bench") as space:
+        nodes = Nodes(space, program, NODES, has_disks=True)
         for number in range(NODES):
             work(load, nodes.ports, number)
         nodes.count()

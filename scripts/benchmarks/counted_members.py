@@ -6,16 +6,16 @@ each change it asks for the catalogue, so that work on demand counts too. A roun
 subtracted.
 """
 
-import contextlib
 import http.client
 import json
 import random
 import socket
-import tempfile
 import time
-from pathlib import Path
 
-from counting import Nodes, free_ports, wait_until
+from counting import Nodes
+from lab.node import free_ports
+from lab.waiting import expect
+from lab.workspace import workspace
 
 SIZES: tuple[int, int] = (100, 5000)
 KINDS: tuple[str, ...] = ("a changed tag", "a join", "a leave")
@@ -41,7 +41,7 @@ class Cluster:
 
     def __init__(self, nodes: Nodes, wire: socket.socket) -> None:
         self.nodes, self.wire = nodes, wire
-        self.link = nodes.connect(0)
+        self.link = nodes.all[0].connect()
         self.last: int = 9000
         self.port: int = free_ports(1)[0]
         self.tags: dict[str, object] = json.loads(self.get("/members/node0"))["meta"]
@@ -65,7 +65,7 @@ class Cluster:
 
     def await_change(self, number: int, incarnation: int) -> None:
         path, text = f"/members/member-{number:05}.example", f'"incarnation":{incarnation},'
-        wait_until(lambda: text.encode() in self.get(path), "a change has not arrived")
+        expect("a change to arrive", lambda: text.encode() in self.get(path))
 
     def settle(self, events: http.client.HTTPResponse) -> None:
         """Lets one more member join; its event comes when all earlier changes have been handled."""
@@ -93,15 +93,15 @@ class Cluster:
 
 def count(size: int, program: str) -> list[int]:
     """Returns a count for each of KINDS."""
-    with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as programs:
-        nodes = Nodes(program, Path(name), programs, 1, is_quiet=True)
-        cluster = Cluster(nodes, programs.enter_context(socket.socket(type=socket.SOCK_DGRAM)))
+    with workspace("bench") as space, socket.socket(type=socket.SOCK_DGRAM) as wire:
+        nodes = Nodes(space, program, 1, is_quiet=True)
+        cluster = Cluster(nodes, wire)
         numbers = random.Random(size).sample(range(9000), size + ROUNDS * CHANGES)
         for index, number in enumerate(numbers[:size], start=1):
             cluster.tell(number, 1)
             if index % 50 == 0:
                 cluster.await_change(number, 1)
-        reader = nodes.connect(0)
+        reader = nodes.all[0].connect()
         reader.request("GET", "/events?types=service-update")
         events = reader.getresponse()
         cluster.settle(events)

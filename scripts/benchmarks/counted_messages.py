@@ -4,15 +4,13 @@
 The recipient's inbox is full, so that each message pushes one out.
 """
 
-import contextlib
 import http.client
 import json
-import tempfile
 from collections.abc import Callable
 from dataclasses import dataclass
-from pathlib import Path
 
 from counting import Nodes
+from lab.workspace import workspace
 
 Message = dict[str, object]
 SHAPES: list[Callable[[int], Message]] = [
@@ -52,10 +50,10 @@ def post(link: http.client.HTTPConnection, messages: list[Message]) -> None:
 
 def count(load: Load, program: str) -> int:
     """Returns the count of the dearest shape."""
-    with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as programs:
+    with workspace("bench") as space:
         # With several threads, chance would decide whether a client shares one with the lane.
-        nodes = Nodes(program, Path(name), programs, 2, options=("--http-threads=1",))
-        link = nodes.connect(1)
+        nodes = Nodes(space, program, 2, options=("--http-threads=1",))
+        link = nodes.all[1].connect()
         for shape in SHAPES * 4:
             post(link, [shape(number) for number in range(1000)])
         counts: list[int] = []

@@ -10,6 +10,7 @@ networks.bash runs this file.
 import base64
 import json
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -17,8 +18,10 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from hosts import APPLICATION_PORT, Hosts, Node, hosts_of, script, wait_for
+from hosts import APPLICATION_PORT, Hosts, hosts_of, script
 from lab.network import Network, address
+from lab.node import Node
+from lab.waiting import expect
 
 NEAR, FAR = 0, 1
 ROUND_TRIP_MILLISECONDS = 80
@@ -55,16 +58,16 @@ def start_pair(hosts: Hosts, program: str, has_data: bool = False) -> list[Node]
     for host in NEAR, FAR:
         flags = ["--proxy-listen", f"127.0.0.1:{PROXY_PORT}"]
         flags += ["--data-dir", str(hosts.folder / f"data{host}")] if has_data else []
-        nodes.append(Node(hosts, host, NEAR, [program, *flags]))
+        nodes.append(hosts.start_node(host, NEAR, [program, *flags]))
         for node in nodes:
-            node.wait_for_members(len(nodes))
+            node.expect_members(len(nodes))
     return nodes
 
 
 def measure_bodies(network: Network, program: str) -> Iterator[str]:
     with hosts_of(network) as hosts:
         hosts.start(FAR, script("transfers.py", "serve", address(FAR), APPLICATION_PORT))
-        wait_for("the application", lambda: subprocess.check_output(
+        expect("the application", lambda: subprocess.check_output(
             [*network.on(FAR), "ss", "-Hltn", f"sport = {APPLICATION_PORT}"]))
         target = address(FAR), APPLICATION_PORT, ""
         if program:
@@ -78,7 +81,7 @@ def send_batches(sender: Node, batch: bytes, seconds: float) -> float:
     def repeat(_: int) -> int:
         delivered = 0
         while time.monotonic() < begun + seconds:
-            answer = sender.ask("POST", "/send/batch?wait=delivered&timeout=50s", batch)
+            answer = sender.call("POST", "/send/batch?wait=delivered&timeout=50s", batch)
             if answer["delivered"] != answer["messages"]:
                 sys.exit(f"bench: a batch was not delivered: {answer['results'][0]}")
             delivered += answer["delivered"]
@@ -105,7 +108,7 @@ def drain(sender: Node, backlog: int) -> float:
     deadline, waiting = time.monotonic() + 90, backlog
     while waiting and time.monotonic() < deadline:
         time.sleep(0.02)
-        waiting = sender.ask("GET", "/outbox")["messages"]
+        waiting = sender.get("/outbox")["messages"]
         if waiting < backlog:
             samples.append((time.monotonic(), waiting))
             deadline = samples[0][0] + DRAIN_SECONDS
@@ -118,11 +121,10 @@ def measure_backlogs(network: Network, program: str) -> Iterator[str]:
     for size in SIZES:
         with hosts_of(network) as hosts:
             near, far = start_pair(hosts, program, has_data=True)
-            far.process.terminate()
-            far.process.wait()
+            far.end(signal.SIGTERM)
             batch = size.batch(far)
             for _ in range(size.backlog // size.lines):
-                near.ask("POST", "/send/batch?durable=true", batch)
+                near.call("POST", "/send/batch?durable=true", batch)
             far.start()
             yield from size.figures("backlog", drain(near, size.backlog))
 
@@ -138,7 +140,7 @@ def main() -> None:
         for host in NEAR, FAR:
             network.allow_large_packets(host)
             if link == "limited":
-                network.limit_rate(host, LIMITED_MEGABITS, ROUND_TRIP_MILLISECONDS)
+                network.limit_rate(host, 1000 * LIMITED_MEGABITS, ROUND_TRIP_MILLISECONDS)
         for part in parts or PARTS:
             for figure in PARTS[part](network, program):
                 print(f"{link}-{figure}", flush=True)

@@ -8,7 +8,7 @@ instance gets a further namespace, whose link can be cut. haproxy has no node be
 so there the application alone stands for the machine.
 """
 import collections
-import contextlib
+import functools
 import http.client
 import itertools
 import os
@@ -17,63 +17,35 @@ import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 
+from lab import waiting
+from lab.network import ROUTER, Network, address
+from lab.node import Node
+from lab.workspace import workspace
+
 KIND, PROGRAM = sys.argv[1:]
-NEAR, FAR = "10.9.0.1", "10.9.0.2"
+NEAR, FAR = ROUTER, address(0)
 FRONT_PORT = 8080
 INSTANCES = range(4)
 # Of each method. A client sends its next request PAUSE after a response.
 CLIENTS, PAUSE = 4, 0.01
 USUAL_SECONDS = 0.005
 os.environ["PATH"] += ":/usr/sbin:/sbin"
-
-
-def wait_until(condition, what):
-    deadline = time.monotonic() + 30
-    while not condition():
-        if time.monotonic() > deadline:
-            sys.exit(f"failover: {KIND} waits in vain for {what}")
-        time.sleep(0.02)
-
-
-def end(process, how=signal.SIGKILL):
-    process.send_signal(how)
-    process.wait()
-
-
-@contextlib.contextmanager
-def far_machine():
-    """Yields the words before a command that runs at FAR."""
-    holder = subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE)
-    try:
-        own = os.readlink("/proc/self/ns/net")
-        wait_until(lambda: os.readlink(f"/proc/{holder.pid}/ns/net") != own, "a namespace")
-        there = ["nsenter", f"--net=/proc/{holder.pid}/ns/net"]
-        subprocess.run(f"ip link add near type veth peer name far netns {holder.pid}".split(),
-                       check=True)
-        for place, link, address in ([], "near", NEAR), (there, "far", FAR):
-            commands = f"link set lo up\naddress add {address}/24 dev {link}\nlink set {link} up\n"
-            subprocess.run(place + ["ip", "-batch", "-"], input=commands.encode(), check=True)
-        yield there
-    finally:
-        end(holder)
+# With the usual pause, restarts would be slower than an operator's.
+expect = functools.partial(waiting.expect, pause=0.02)
 
 
 class Site:
     """Four applications; a subclass puts a balancer before them."""
 
-    def __init__(self, there, folder):
-        self.there, self.folder = there, folder
-        self.processes, self.applications = [], {}
+    def __init__(self, space, there):
+        self.space, self.folder, self.there = space, space.folder, there
+        self.applications = {}
 
-    def start(self, command, number=None):
-        place = self.there if number == 0 else []
-        self.processes.append(subprocess.Popen(
-            place + command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
-        return self.processes[-1]
+    def place(self, number):
+        return self.there if number == 0 else []
 
     def host(self, number):
         return FAR if number == 0 else NEAR
@@ -83,9 +55,9 @@ class Site:
 
     def start_application(self, number, seconds=USUAL_SECONDS):
         script = pathlib.Path(__file__).with_name("instance.py")
-        self.applications[number] = self.start(
-            [sys.executable, str(script), *self.address(number).split(":"),
-             str(self.folder / f"{number}.log"), str(seconds)], number)
+        self.applications[number] = self.space.start("applications", [
+            *self.place(number), sys.executable, script, *self.address(number).split(":"),
+            self.folder / f"{number}.log", str(seconds)])
 
     def requests(self, number):
         """Time, method and path of what an application has got."""
@@ -103,38 +75,30 @@ class Site:
         rules = "flush ruleset\n"
         for hook, side in (("input", "iif"), ("output", "oif")) if is_cut else ():
             rules += (f"table inet cut {{ chain {hook} {{ type filter hook {hook} priority 0; "
-                      f"{side} far drop; }}; }}\n")
+                      f"{side} eth0 drop; }}; }}\n")
         subprocess.run(self.there + ["nft", "-f", "-"], input=rules.encode(), check=True)
-
-    def close(self):
-        for process in self.processes:
-            end(process)
-        self.cut(False)
 
 
 class PingdSite(Site):
     def start_balancer(self):
-        self.start([PROGRAM, "--name", "front", "--bind", f"{NEAR}:7946",
-                    "--proxy-listen", f"127.0.0.1:{FRONT_PORT}"])
-        self.nodes = {}
-        for number in INSTANCES:
-            self.start_node(number)
-
-    def start_node(self, number):
-        self.nodes[number] = self.start(
-            [PROGRAM, "--name", f"web{number}", "--bind", f"{self.host(number)}:{7950 + number}",
-             "--http", f"127.0.0.1:{8950 + number}", "--join", f"{NEAR}:7946",
-             "--service", f"api=http://{self.address(number)}", "--service-check", "api=/healthz"],
-            number)
+        Node(self.space, PROGRAM, "front", f"{NEAR}:7946",
+             "--proxy-listen", f"127.0.0.1:{FRONT_PORT}").start()
+        self.nodes = [
+            Node(self.space, PROGRAM, f"web{number}", f"{self.host(number)}:{7950 + number}",
+                 "--join", f"{NEAR}:7946", "--service", f"api=http://{self.address(number)}",
+                 "--service-check", "api=/healthz", before=self.place(number))
+            for number in INSTANCES]
+        for node in self.nodes:
+            node.start()
 
     def machine(self, number):
-        return [self.nodes[number], self.applications[number]]
+        return [self.nodes[number].process, self.applications[number]]
 
     def take_out(self, number):
-        end(self.nodes[number], signal.SIGTERM)
+        self.nodes[number].end(signal.SIGTERM)
 
     def put_back(self, number):
-        self.start_node(number)
+        self.nodes[number].start()
 
 
 class HaproxySite(Site):
@@ -160,7 +124,7 @@ listen api
     option httpchk GET /healthz
     default-server check inter 1s rise 2 fall 3 on-marked-down shutdown-sessions
 {servers}""")
-        self.start([PROGRAM, "-db", "-f", str(self.folder / "haproxy.cfg")])
+        self.space.start("haproxy", [PROGRAM, "-db", "-f", self.folder / "haproxy.cfg"])
 
     def ask(self, command):
         with socket.socket(socket.AF_UNIX) as admin:
@@ -171,12 +135,13 @@ listen api
     def take_out(self, number):
         self.ask(f"set server api/web{number} state drain")
         # The fifth column has the open sessions.
-        wait_until(lambda: any(line.startswith(f"api,web{number},") and line.split(",")[4] == "0"
-                               for line in self.ask("show stat").split("\n")), "a drain")
+        expect("a drain", lambda: any(
+            line.startswith(f"api,web{number},") and line.split(",")[4] == "0"
+            for line in self.ask("show stat").split("\n")))
 
     def put_back(self, number):
         since = time.monotonic()
-        wait_until(lambda: any(at > since for at, _, _ in self.requests(number)), "a check")
+        expect("a check", lambda: any(at > since for at, _, _ in self.requests(number)))
         self.ask(f"set server api/web{number} state ready")
 
 
@@ -212,7 +177,7 @@ class Clients:
 
 
 def kill_application(site):
-    end(site.applications[0])
+    site.applications[0].end()
     time.sleep(4)
 
 
@@ -225,11 +190,11 @@ def kill_machine(site):
 def restart_all(site):
     for number in INSTANCES:
         site.take_out(number)
-        end(site.applications[number])
+        site.applications[number].end()
         site.start_application(number)
         site.put_back(number)
         since = time.monotonic()
-        wait_until(lambda: site.served(number, since), "a restarted instance")
+        expect("a restarted instance", lambda: site.served(number, since))
 
 
 def hang(site):
@@ -246,7 +211,7 @@ def cut_off(site):
 def add_instance(site):
     since = time.monotonic()
     site.start_application(0)
-    wait_until(lambda: site.served(0, since), "the new instance")
+    expect("the new instance", lambda: site.served(0, since))
     print(f"new-time {(site.served(0, since)[0] - site.requests(0)[0][0]) * 1000:.0f}")
 
 
@@ -269,15 +234,15 @@ def report(name, site, results):
 
 def measure(name, fault, there, first_seconds=USUAL_SECONDS):
     """`first_seconds` is the time of the first application's responses; None leaves it out."""
-    with tempfile.TemporaryDirectory(prefix="pingd-") as folder:
-        site = (HaproxySite if KIND == "haproxy" else PingdSite)(there, pathlib.Path(folder))
+    with workspace("bench") as space:
+        site = (HaproxySite if KIND == "haproxy" else PingdSite)(space, there)
         try:
             running = [number for number in INSTANCES if number > 0 or first_seconds]
             for number in running:
                 site.start_application(number, USUAL_SECONDS if number > 0 else first_seconds)
             site.start_balancer()
             clients = Clients()
-            wait_until(lambda: all(site.served(number) for number in running), "its instances")
+            expect("its instances", lambda: all(site.served(number) for number in running))
             time.sleep(2)
             since = time.monotonic()
             fault(site)
@@ -285,19 +250,21 @@ def measure(name, fault, there, first_seconds=USUAL_SECONDS):
             # Requests that were open when the fault began count too.
             report(name, site, [each for each in clients.results if each[0] + each[2] > since])
         finally:
-            site.close()
+            space.close()
+            site.cut(False)
 
 
 def main():
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    with far_machine() as there:
-        measure("application", kill_application, there)
-        measure("node", kill_machine, there)
-        measure("rolling", restart_all, there)
-        measure("hang", hang, there)
-        measure("cut", cut_off, there)
-        measure("new", add_instance, there, first_seconds=None)
-        measure("slow", watch_slow_instance, there, first_seconds=10 * USUAL_SECONDS)
+    network = Network(1)
+    network.allow_large_packets(0)
+    there = network.on(0)
+    measure("application", kill_application, there)
+    measure("node", kill_machine, there)
+    measure("rolling", restart_all, there)
+    measure("hang", hang, there)
+    measure("cut", cut_off, there)
+    measure("new", add_instance, there, first_seconds=None)
+    measure("slow", watch_slow_instance, there, first_seconds=10 * USUAL_SECONDS)
 
 
 main()

@@ -20,7 +20,7 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from stack.hosts import STEP_SECONDS, expect
+from lab.waiting import STEP_SECONDS, expect
 from restarts.listeners import (
     API,
     APPLICATION,

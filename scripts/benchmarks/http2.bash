@@ -49,7 +49,7 @@ measure_http2() {
     run_local "$1"
     make_large
     load_streams '' --clients 16 --max-concurrent-streams 4
-    PYTHONPATH=Tests/Campaigns /usr/bin/python3 -B scripts/benchmarks/beside.py \
+    /usr/bin/python3 -B scripts/benchmarks/beside.py \
         $((base + secure_offset))
     end_all_nodes
 }

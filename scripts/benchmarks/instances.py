@@ -9,16 +9,16 @@ Run it as root of a new network namespace. pingctl must be beside PINGD.
 """
 
 import contextlib
-import signal
 import sys
-import tempfile
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from kills.cluster import UnixConnection
-from deploys.fleet import Broken, Clients, Fleet, Host, Process, Result, expect, send
+from deploys.fleet import Clients, Host, Result, send, start_hosts
 from lab.network import Network
+from lab.node import UnixConnection
+from lab.waiting import Broken, expect
+from lab.workspace import Process, workspace
 
 PINGD, GOSERVER, MEASUREMENT, SIZE, *MORE = sys.argv[1:]
 # Of each method. A client sends its next request PAUSE after a response.
@@ -28,9 +28,8 @@ NETWORK = Network(3)
 
 @contextlib.contextmanager
 def cluster(size: int) -> Iterator[list[Host]]:
-    with (tempfile.TemporaryDirectory(prefix="pingd-") as folder,
-          contextlib.closing(Fleet(NETWORK, Path(PINGD), Path(folder))) as fleet):
-        yield fleet.start(range(size))
+    with workspace("bench") as space:
+        yield start_hosts(space, NETWORK, Path(PINGD), range(size))
 
 
 def run(host: Host, version: str, server: list[str], *options: str) -> Process:
@@ -78,7 +77,7 @@ def measure_deploys(count: int, folder: str) -> None:
 
 def start_haproxy(host: Host) -> Path:
     """Checks as pingd does, and takes a server out after ten errors in a row."""
-    socket, settings = host.fleet.folder / "haproxy.sock", host.fleet.folder / "haproxy.cfg"
+    socket, settings = host.space.folder / "haproxy.sock", host.space.folder / "haproxy.cfg"
     settings.write_text(f"""global
     maxconn 256
 listen api
@@ -94,8 +93,8 @@ listen api
     server broken 127.0.0.1:3002
 """)
     for port, version in (3001, "good"), (3002, "broken"):
-        host.start(version, ["env", f"PORT={port}", f"VERSION={version}", GOSERVER])
-    host.start("haproxy", ["haproxy", "-db", "-f", str(settings)])
+        host.start_beside(version, ["env", f"PORT={port}", f"VERSION={version}", GOSERVER])
+    host.start_beside("haproxy", ["haproxy", "-db", "-f", str(settings)])
     with contextlib.closing(UnixConnection(socket)) as connection:
         for version in "good", "broken":
             expect("haproxy", lambda: send(connection, "GET", "/").text == version)
@@ -131,7 +130,6 @@ def measure_weights(requests: int) -> None:
 
 
 def main() -> None:
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     measure = {"deploys": measure_deploys, "errors": measure_errors, "weights": measure_weights}
     try:
         measure[MEASUREMENT](int(SIZE), *MORE)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Counts the instructions of a request beside haproxy's, a job, a message and a changed member.
 
@@ -9,19 +8,19 @@ loop, and more do so on a slower machine. Called by: scripts/bench instructions,
 """
 
 import argparse
-import contextlib
-import http.client
 import json
 import os
 import sys
-import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
 import counted_jobs
 import counted_members
 import counted_messages
-from counting import counted, free_ports, quietly, running, stripped, total, wait_until
+from counting import START_SECONDS, counted, quietly, stripped, total
+from lab.node import Node, free_ports
+from lab.waiting import expect
+from lab.workspace import Process, Workspace, workspace
 
 BUDGETS: Path = Path(__file__).with_name("budgets.json")
 # A count far below its budget fails too, so that a gain is recorded, and then kept.
@@ -63,8 +62,9 @@ CASES: dict[str, Case] = {
 class Stage:
     """The files and ports of one case, and the commands of its programs."""
 
-    def __init__(self, case: Case, folder: Path, is_alone: bool) -> None:
-        self.case, self.folder, self.is_alone = case, folder, is_alone
+    def __init__(self, case: Case, space: Workspace, is_alone: bool) -> None:
+        self.case, self.space, self.is_alone = case, space, is_alone
+        self.folder = folder = space.folder
         self.gossip, self.api, self.public, self.upstream = free_ports(4)
         self.instances: list[str] = [
             f"127.0.{1 + number // 250}.{1 + number % 250}:{self.upstream}"
@@ -105,29 +105,25 @@ class Stage:
         file.write_text("\n".join([*lines, ""]))
         return ["haproxy", "-db", "-f", str(file)]
 
-    def pingd(self, program: str) -> list[str]:
-        command = [stripped(program, self.folder), "--name", "a"]
-        command += ["--bind", f"127.0.0.1:{self.gossip}"]
-        command += ["--http", f"127.0.0.1:{self.api}", "--http-threads", "1"]
-        command += ["--service-register", "127.0.0.0/8", "--service-check-interval", "10m"]
-        command += ["--publish", f"{HOST}=shop", "--public-listen"]
-        if not self.case.is_http2:
-            return [*command, f"127.0.0.1:{self.public}"]
-        return [*command, f"https://127.0.0.1:{self.public}", "--public-cert", str(self.pem)]
-
-    def ask(self, method: str, path: str, body: str | None = None) -> tuple[int, str]:
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.api, 120)) as api:
-            api.request(method, path, body)
-            response = api.getresponse()
-            return response.status, response.read().decode()
-
-    def register(self) -> None:
-        wait_until(lambda: self.ask("GET", "/readyz")[0] == 200, "pingd is not ready")
+    def start_pingd(self, program: str, before: list[str]) -> Process:
+        listener = [f"127.0.0.1:{self.public}"]
+        if self.case.is_http2:
+            listener = [f"https://127.0.0.1:{self.public}", "--public-cert", str(self.pem)]
+        node = Node(
+            self.space,
+            stripped(program, self.folder),
+            *("a", f"127.0.0.1:{self.gossip}", "--http-threads", "1"),
+            *("--service-register", "127.0.0.0/8", "--service-check-interval", "10m"),
+            *("--publish", f"{HOST}=shop", "--public-listen", *listener),
+            before=before,
+            port=self.api,
+        )
+        node.start()
+        expect("the start of pingd", lambda: node.get("/readyz"), START_SECONDS)
         for number, address in enumerate(self.instances):
-            body = json.dumps({"address": f"http://{address}"})
-            status, text = self.ask("PUT", f"/services/shop/instances/i{number}", body)
-            if status >= 300:
-                raise RuntimeError(text)
+            path = f"/services/shop/instances/i{number}"
+            node.call("PUT", path, {"address": f"http://{address}"})
+        return node.process
 
     def load(self, requests: int) -> bool:
         """Returns whether all requests have succeeded."""
@@ -143,15 +139,14 @@ class Stage:
 
 def count(case: Case, program: str | None, is_alone: bool = False) -> int:
     """Counts haproxy without a program. Two loads differ by their requests, not by handshakes."""
-    with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as programs:
-        stage = Stage(case, Path(name), is_alone)
-        programs.enter_context(running(stage.nginx(), stage.folder / "nginx.log"))
-        command = stage.pingd(program) if program else stage.haproxy()
-        command = counted(command, stage.folder / "count")
-        pid = str(programs.enter_context(running(command, stage.folder / "log")).pid)
+    with workspace("bench") as space:
+        stage, before = Stage(case, space, is_alone), counted(space.folder / "count")
+        space.start("nginx", stage.nginx())
         if program:
-            stage.register()
-        wait_until(lambda: stage.load(16), "no request succeeds")
+            pid = str(stage.start_pingd(program, before).pid)
+        else:
+            pid = str(space.start("haproxy", before + stage.haproxy()).pid)
+        expect("a request to succeed", lambda: stage.load(16), START_SECONDS)
         quietly("callgrind_control", "--instr=on", pid)
         totals: list[dict[str, int]] = []
         # The first load opens the connections to the instances.

@@ -18,9 +18,10 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from kills.cluster import NO_ANSWER, UnixConnection, until
-from hosts import APPLICATION_PORT, Hosts, Node, hosts_of, script, wait_for
+from hosts import APPLICATION_PORT, Hosts, hosts_of, script
 from lab.network import Network, address
+from lab.node import Node, UnixConnection
+from lab.waiting import NO_ANSWER, expect, until
 
 # Each fault, with the size of its cluster.
 FAULTS = {"forgotten": 3, "cut": 3, "outward": 3, "backward": 3, "dialling": 3, "rejected": 3,
@@ -117,17 +118,18 @@ class Scenario:
 
     def __init__(self, fault: str, hosts: Hosts, first: int, program: list[str]) -> None:
         self.fault, self.network = fault, hosts.network
-        self.nodes = [Node(hosts, first, first, program)]
-        self.nodes[0].wait_for_members(1)
-        self.nodes += [Node(hosts, first + n, first, program) for n in range(1, FAULTS[fault])]
+        self.nodes = [hosts.start_node(first, first, program)]
+        self.nodes[0].expect_members(1)
+        self.nodes += [hosts.start_node(first + n, first, program)
+                       for n in range(1, FAULTS[fault])]
         self.sender, self.recipient = self.nodes[:2]
-        host = self.recipient.host
+        self.ends, host = (first, first + 1), first + 1
         hosts.start(host, script("instance.py", address(host), APPLICATION_PORT, os.devnull, 0))
 
     def wait_until_ready(self) -> None:
         for node in self.nodes:
-            node.wait_for_members(len(self.nodes))
-        wait_for("the application", self.application_responds)
+            node.expect_members(len(self.nodes))
+        expect("the application", self.application_responds)
 
     def application_responds(self) -> bool:
         with contextlib.closing(UnixConnection(self.sender.socket)) as connection:
@@ -137,9 +139,9 @@ class Scenario:
     def break_link(self) -> None:
         if self.fault == "forgotten":
             # Under another name than the fault, because no repair brings such connections back.
-            self.network.forget_connections("for-good", self.sender.host, self.recipient.host)
+            self.network.forget_connections("for-good", *self.ends)
             return
-        a, b = str(self.sender.host), str(self.recipient.host)
+        a, b = map(str, self.ends)
         one_way = {"outward": [a, b], "backward": [b, a], "dialling": [a, b]}
         self.network.impair(
             self.fault, one_way.get(self.fault, [f"{a},{b}"] * 2),
@@ -147,7 +149,7 @@ class Scenario:
             "reject" if self.fault == "rejected" else "drop", 0)
         if self.fault == "dialling":
             # The open lane would hide the fault.
-            self.network.forget_connections(self.fault, self.sender.host, self.recipient.host)
+            self.network.forget_connections(self.fault, *self.ends)
 
     def kill_relay(self, traffic: Traffic) -> None:
         """Kills the member that the last detour has named, or else any third one."""
@@ -182,7 +184,7 @@ class Scenario:
             **self.check_inbox(traffic)}
 
     def check_inbox(self, traffic: Traffic) -> dict[str, int]:
-        inbox = self.recipient.ask("GET", "/messages?after=0&limit=1000")["messages"]
+        inbox = self.recipient.get("/messages?after=0&limit=1000")["messages"]
         numbers = [int(message["text"]) for message in inbox]
         accepted = {each.number for each in traffic.attempts
                     if each.kind == "messages" and each.failure in ("", "pending")}

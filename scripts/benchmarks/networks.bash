@@ -6,7 +6,7 @@
 in_network() {
     local as_root=()
     ((EUID == 0)) || as_root=(--map-root-user)
-    PATH=$PATH:/usr/sbin:/sbin PYTHONPATH=Tests/Campaigns \
+    PATH=$PATH:/usr/sbin:/sbin \
         unshare "${as_root[@]}" --net python3 -B "scripts/benchmarks/$1" "${@:2}"
 }
 

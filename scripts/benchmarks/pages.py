@@ -14,8 +14,9 @@ import subprocess
 import sys
 from collections.abc import Iterator
 
-from hosts import APPLICATION_PORT, Hosts, hosts_of, script, wait_for
+from hosts import APPLICATION_PORT, Hosts, hosts_of, script
 from lab.network import Network, address
+from lab.waiting import expect
 
 VISITOR, GATEWAY = 0, 1
 ROUND_TRIPS = (60, 300)
@@ -77,7 +78,7 @@ def start_gateway(hosts: Hosts, pem: str, program: str) -> None:
             return curl(hosts) == ""
         return False
 
-    wait_for("the site", is_served)
+    expect("the site", is_served)
 
 
 def load_page(hosts: Hosts) -> float:

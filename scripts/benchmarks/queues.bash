@@ -173,7 +173,7 @@ measure_queue-disk() {
         echo "bench: only root can mount disks, so queue-disk is left out" >&2
         return
     fi
-    PATH=$PATH:/usr/sbin:/sbin PYTHONPATH=Tests/Campaigns \
+    PATH=$PATH:/usr/sbin:/sbin \
         python3 -B Tests/Campaigns/lab/sickness.py \
         unshare --net --mount python3 -B scripts/benchmarks/sick.py "$pingd"
 }

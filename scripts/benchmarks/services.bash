@@ -69,7 +69,7 @@ measure_deploys() {
 
 # restart_gateway KIND PROGRAM: a container then ends with the measurement, however that ends.
 restart_gateway() {
-    PATH=$PATH:/usr/sbin:/sbin PYTHONPATH=Tests/Campaigns \
+    PATH=$PATH:/usr/sbin:/sbin \
         unshare --net --pid --mount-proc --kill-child=TERM \
         python3 -B scripts/benchmarks/gateway_restarts.py "$@" "$restarts"
 }

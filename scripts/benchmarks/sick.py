@@ -15,10 +15,11 @@ import threading
 import time
 from collections.abc import Callable
 
-from kills.cluster import NO_ANSWER
-from hosts import Hosts, Node, hosts_of, wait_for
+from hosts import Hosts, hosts_of
 from lab.network import Network
+from lab.node import Node
 from lab.sickness import Disk
+from lab.waiting import NO_ANSWER, expect
 
 HOSTS = 3
 # A full disk need not refuse the first write, so jobs must flow for a while after the fault.
@@ -44,13 +45,13 @@ class Flow:
 
     def produce(self, node: Node) -> None:
         text = f"{next(self.numbers):0100}"
-        node.ask("POST", "/queues/q0/jobs?minCopies=2", json.dumps({"text": text}).encode())
+        node.call("POST", "/queues/q0/jobs?minCopies=2", json.dumps({"text": text}).encode())
         self.confirmed[text] = time.monotonic()
 
     def work(self, node: Node) -> None:
-        if jobs := node.ask("POST", "/queues/q0/lease?limit=10&wait=10s&lease=2s")["jobs"]:
+        if jobs := node.call("POST", "/queues/q0/lease?limit=10&wait=10s&lease=2s")["jobs"]:
             tokens = {"tokens": [job["token"] for job in jobs]}
-            node.ask("POST", "/queues/q0/ack", json.dumps(tokens).encode())
+            node.call("POST", "/queues/q0/ack", json.dumps(tokens).encode())
             for job in jobs:
                 self.finished.setdefault(job["text"], time.monotonic())
 
@@ -71,18 +72,18 @@ class Flow:
 def measure(hosts: Hosts, program: str, fault: str, disks: list[Disk]) -> float:
     nodes: list[Node] = []
     for host, disk in enumerate(disks):
-        nodes.append(Node(hosts, host, 0, [program, "--data-dir", str(disk.path / "data")]))
+        nodes.append(hosts.start_node(host, 0, [program, "--data-dir", str(disk.path / "data")]))
         for node in nodes:
-            node.wait_for_members(len(nodes))
+            node.expect_members(len(nodes))
 
     def holders() -> set[tuple[str, ...]]:
-        return {tuple(node.ask("GET", "/queues/q0")["holders"]) for node in nodes}
+        return {tuple(node.get("/queues/q0")["holders"]) for node in nodes}
 
-    wait_for("the same two holders", lambda: [len(names) for names in holders()] == [2])
+    expect("the same two holders", lambda: [len(names) for names in holders()] == [2])
     first = next(node for node in nodes if node.name == holders().pop()[0])
     flow = Flow([node for node in nodes if node is not first])
-    wait_for("jobs to flow", lambda: len(flow.finished) > 100)
-    disk = disks[first.host]
+    expect("jobs to flow", lambda: len(flow.finished) > 100)
+    disk = disks[nodes.index(first)]
     with disk.hanging() if fault == "hang" else disk.full():
         pause = flow.longest_pause()
     flow.is_stopped = True
