@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # What an installation consists of, built and laid out below a folder. Sourced by scripts/install
-# and by release and deb beside it, in the root of the project.
+# and by the scripts beside it, in the root of the project.
 
 source scripts/parts/build.bash
 

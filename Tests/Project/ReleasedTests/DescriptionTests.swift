@@ -6,12 +6,17 @@ import Testing
 
 /// A client that was written for a released `openapi.yaml` finds everything in today's.
 ///
-/// `scripts/check-api` asks a running node whether it behaves as the description of 0.1.0 says.
+/// `scripts/soak --api` asks a running node whether it behaves as the description of 0.1.0 says.
 @Suite(.scoped) struct DescriptionTests {
-    @Test(arguments: [
-        "openapi.yaml", "openapi-0.2.0.yaml", "openapi-0.3.0.yaml", "openapi-0.4.0.yaml",
-        "openapi-0.5.0.yaml", "openapi-0.6.0.yaml",
-    ])
+    private static let records =
+        FileManager.default.subpaths(atPath: Released.folder.path)?
+        .filter { $0.hasPrefix("openapi") } ?? []
+
+    @Test func `the descriptions of the releases are found`() {
+        #expect(Self.records.count >= 6)
+    }
+
+    @Test(arguments: records)
     func `every path, parameter, status, property and value that was released is described`(
         record: String
     ) throws {
@@ -101,8 +106,8 @@ struct APIPromises {
     /// What clients send may become optional, what they get may not.
     private mutating func addSchema(_ schema: Any?, at place: String, isSent: Bool) {
         let schema = resolved(schema)
-        // What requests may hold is more than generators of clients understand. `scripts/check-api`
-        // sends it all.
+        // What requests may hold is more than generators of clients understand.
+        // `scripts/soak --api` sends it all.
         if !isSent, let type = schema["type"] {
             let types = (type as? [String] ?? ["\(type)"]).sorted().joined(separator: " or ")
             lines.insert("\(place) is \(types)")

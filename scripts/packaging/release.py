@@ -1,0 +1,195 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Makes a release of the last commit, and prints the command that tags it.
+
+Refuses a version with -dev, and a changelog that has no date for it. Records what the release
+promises in Tests/Released, and commits that. Then it builds the archives, the packages and the
+image into .build/release-VERSION, and runs the checks for which CI has no time.
+
+That takes about three hours on two cores, and needs root. A step that has passed runs again only if
+one of its inputs has changed, so the same command goes on after an interruption or a mend.
+"""
+
+import argparse
+import datetime
+import hashlib
+import os
+import re
+import shutil
+import subprocess
+import sys
+import textwrap
+import time
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NoReturn
+
+from lab.releases import commit_of
+
+PROGRAMS = ("Package.swift", "Sources", "openapi.yaml", "scripts/parts")
+# The pages are left out, since CI checks them for every commit.
+TESTS = (*PROGRAMS, "Tests", "scripts/test")
+CAMPAIGNS = (*PROGRAMS, "Tests/Campaigns", "scripts/packaging", "docs/guide.md", "docs/guide",
+             "docs/recipes/celery.md")
+
+
+@dataclass(frozen=True)
+class Step:
+    """A shell command, with the variables of `Release.environment`."""
+
+    name: str
+    command: str
+    # The paths on which its result depends.
+    inputs: tuple[str, ...] = (".",)
+
+
+RECORD = Step("record", "PINGD_RECORD_RELEASE=1 scripts/test --filter Released", TESTS)
+STEPS = [
+    Step("archives", 'scripts/packaging/archives --output "$output"'),
+    Step("packages", 'scripts/packaging/trial --packages "$output"'),
+    Step("service", 'scripts/packaging/trial-systemd --packages "$output"'),
+    Step("image", 'scripts/packaging/image --output "$output" $bases'),
+    Step("library", "scripts/packaging/trial-library", PROGRAMS),
+    Step("earlier", 'mkdir -p "$work/earlier" && git archive "$earlier_commit" | '
+         'tar -x -C "$work/earlier" && source scripts/parts/build.bash && cd "$work/earlier" && '
+         "quick_build --product pingd", ("Tests/Released/commits.txt",)),
+    Step("upgrade", 'scripts/soak --stack --upgrade-from "$earlier"', CAMPAIGNS),
+    Step("certificates", 'scripts/soak --certificates --upgrade-from "$earlier"', CAMPAIGNS),
+    Step("listeners", 'scripts/soak --restarts --upgrade-from "$earlier"', CAMPAIGNS),
+    Step("batches", 'PINGD_RELEASED="$earlier" scripts/test --filter SendLines', TESTS),
+    Step("api", "scripts/soak --api", (*CAMPAIGNS, "Tests/Released")),
+    Step("stack", "scripts/soak --stack --minutes 30", CAMPAIGNS),
+    Step("swift-test", "swift test", TESTS),
+    Step("threads", "scripts/test --sanitize thread", TESTS),
+    Step("addresses", "scripts/test --sanitize address", TESTS),
+    # The compiler does not always make the same code, so a difference is told, and no failure.
+    Step("twice", 'scripts/packaging/archives --output "$work/twice" --twice || (($? == 2))',
+         PROGRAMS),
+]
+
+
+def refuse(reason: str, code: int = 1) -> NoReturn:
+    print(f"release: {reason}", file=sys.stderr)
+    sys.exit(code)
+
+
+def git(*words: str) -> str:
+    return subprocess.run(["git", *words], capture_output=True, text=True).stdout.strip()
+
+
+def first_match(pattern: str, path: str) -> str:
+    return re.findall(pattern, Path(path).read_text(), re.MULTILINE)[0]
+
+
+def checked_versions() -> tuple[str, str]:
+    """Returns this version and the one before it. Refuses a commit that is not ready."""
+    if git("status", "--porcelain") or not git("rev-parse", "HEAD"):
+        refuse("there are files that are not committed; commit or stash them")
+    source = "Sources/Gateway/Shared/GatewayAPI/Node.swift"
+    version = first_match(r'static let text = "(.*)"', source)
+    if not re.fullmatch(r"\d+\.\d+\.\d+", version):
+        refuse(f"the version is {version}; set that of the release in {source} and openapi.yaml")
+    if (described := first_match(r"^  version: (.*)", "openapi.yaml")) != version:
+        refuse(f"openapi.yaml has the version {described}, but the programs have {version}")
+    heading, earlier = re.findall(r"^## (.*)", Path("CHANGELOG.md").read_text(), re.MULTILINE)[:2]
+    try:
+        datetime.datetime.strptime(heading, f"{version} (%Y-%m-%d)")
+    except ValueError:
+        refuse(f'CHANGELOG.md begins with "{heading}"; make that '
+               f'"{version} ({datetime.date.today()})"')
+    tagged = git("rev-list", "--max-count=1", commit_of(version), "--")
+    if tagged and tagged != git("rev-parse", "HEAD"):
+        refuse(f"{version} is released already, as {tagged[:8]}; choose the next version")
+    return version, earlier.split()[0]
+
+
+class Release:
+    def __init__(self, has_own_bases: bool) -> None:
+        self.version, earlier = checked_versions()
+        self.output = Path(f".build/release-{self.version}").resolve()
+        self.work = Path(f".build/releasing-{self.version}").resolve()
+        self.environment = os.environ | {
+            "output": str(self.output), "work": str(self.work),
+            "earlier_commit": commit_of(earlier),
+            "earlier": str(self.work / "earlier/.build-quick/debug/pingd"),
+            "bases": "--own-bases" if has_own_bases else "", "PINGD_REQUIRE_PEERS": "1"}
+
+    def fingerprint(self, step: Step) -> str:
+        inputs = step.command + git("ls-tree", "-r", "HEAD", "--", *step.inputs)
+        return hashlib.sha256(inputs.encode()).hexdigest()
+
+    def has_passed(self, step: Step) -> bool:
+        mark = self.work / f"{step.name}.passed"
+        return mark.exists() and mark.read_text() == self.fingerprint(step)
+
+    def run(self, step: Step) -> None:
+        if self.has_passed(step):
+            print(f"{step.name}: has passed before")
+            return
+        log, begin = self.work / f"{step.name}.log", time.monotonic()
+        print(f"{step.name}: ", end="", flush=True)
+        with log.open("wb") as file:
+            status = subprocess.call(["bash", "-o", "pipefail", "-c", step.command], stdout=file,
+                                     stderr=file, stdin=subprocess.DEVNULL, env=self.environment)
+        lines = log.read_text(errors="replace").splitlines()
+        if status != 0:
+            print("failed", *lines[-20:], sep="\n  ", flush=True)
+            refuse(f"this has failed, and {log} has its output: {step.command}")
+        if step is RECORD:
+            self.commit_records()
+        if git("status", "--porcelain"):
+            refuse(f"files have changed during the step {step.name}, so it does not count")
+        (self.work / f"{step.name}.passed").write_text(self.fingerprint(step))
+        print(f"passed in {(time.monotonic() - begin) / 60:.0f} min", *lines[-1:], sep="\n  ")
+
+    def commit_records(self) -> None:
+        shutil.copy("openapi.yaml", f"Tests/Released/openapi-{self.version}.yaml")
+        if git("status", "--porcelain", "Tests/Released"):
+            subprocess.run(["git", "add", "Tests/Released"], check=True)
+            subprocess.run(["git", "commit", "--quiet", "--message",
+                            f"Record what {self.version} promises\n\n"
+                            "From now on, the tests hold every later version to it."], check=True)
+
+    def finish(self) -> None:
+        files = sorted(path.name for path in self.output.iterdir() if path.name != "SHA256SUMS")
+        sums = subprocess.check_output(["sha256sum", "--", *files], cwd=self.output)
+        (self.output / "SHA256SUMS").write_bytes(sums)
+        print(f"\n{self.output} has", *files, "SHA256SUMS", sep="\n  ")
+        print(f"\nTag the release:\n  git tag --annotate --message 'pingd {self.version}' "
+              f"v{self.version} {git('rev-parse', '--short', 'HEAD')}")
+
+
+class Parser(argparse.ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        refuse(f"{message} (try --help)", 64)
+
+
+def main() -> None:
+    steps = [RECORD, *STEPS]
+    names = textwrap.fill("The steps: " + ", ".join(step.name for step in steps) + ".", 100)
+    parser = Parser(prog="scripts/release", description=f"{__doc__}\n{names}", allow_abbrev=False,
+                    formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--own-bases", action="store_true",
+                        help="make the image's bases here, instead of pulling them")
+    parser.add_argument("--list", action="store_true",
+                        help="only check the commit, and say which steps have passed")
+    options = parser.parse_args()
+    release = Release(options.own_bases)
+    if options.list:
+        for step in steps:
+            print(f"{step.name:14}{'passed' if release.has_passed(step) else 'to do'}")
+        return
+    if os.geteuid() != 0:
+        refuse("only root can try the packages; use sudo", 77)
+    if subprocess.call(["scripts/setup", "--test", "--packaging"]) != 0:
+        refuse("the packages that the steps need cannot be installed")
+    release.work.mkdir(parents=True, exist_ok=True)
+    if not release.output.exists():
+        for name in "archives", "image":
+            (release.work / f"{name}.passed").unlink(missing_ok=True)
+    for step in steps:
+        release.run(step)
+    release.finish()
+
+
+if __name__ == "__main__":
+    main()
