@@ -167,10 +167,8 @@ enum ArgumentOrder {
         "--client-cert": true, "--client-key": true, "--columns": true,
     ]
     /// Commands whose options belong behind the next word.
-    private static let groups = [
-        "consumers", "context", "keys", "meta", "outbox", "query", "queues", "rpc", "services",
-        "tls",
-    ]
+    private static let groups: [String] = PingctlCommand.configuration.subcommands
+        .filter { !$0.configuration.subcommands.isEmpty }.map { $0._commandName }
 
     /// The same arguments, with shared options that lead them moved behind the command's name.
     ///

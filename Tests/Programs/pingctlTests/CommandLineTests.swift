@@ -213,6 +213,10 @@ import Testing
         (["--help"], ["--help"]), (["--version", "members"], ["--version", "members"]),
         (["--url"], ["--url"]), (["--url", "U"], ["--url", "U"]), ([], []),
         (["--nope", "members"], ["--nope", "members"]),
+        (
+            ["--url", "u", "certificates", "renew", "a"],
+            ["certificates", "renew", "--url", "u", "a"]
+        ),
     ])
     func `shared options may stand before the command`(given: [String], parsed: [String]) {
         #expect(ArgumentOrder.commandFirst(given) == parsed)
