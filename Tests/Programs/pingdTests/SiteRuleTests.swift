@@ -296,6 +296,11 @@ import Testing
         ("a.test: {header: {X-A: \"b\\nc\"}}", "not a header"),
         ("a.test: {header: {Cache-Control: private, no-store}}", #"like Cache-Control: "private,"#),
         ("a.test: {header: {Allow: GET, PUT, DELETE}}", #"FILE:4: site: "PUT" is not a header"#),
+        ("a.test: {header: {X-A: https://a.test, https://b.test}}", #""https" is not a header"#),
+        ("a.test: {header: {X-A: a.test, localhost:3000}}", #"like Cache-Control: "private,"#),
+        ("a.test: {header: {X-A: *}}", "put a value with * or : in quotation marks"),
+        ("a.test: {header: {X-A: img-src data: https:}}", "in quotation marks"),
+        ("a.test:\n    header: X-A: b", "in quotation marks"),
         ("a.test: {header: {-Server}}", #"removes no header; write Server: """#),
         ("a.test: {header: -Server}", #"write Server: """#),
         ("a.test: {header: {Allow: [GET, PUT]}}", #"like Cache-Control: "private,"#),
@@ -321,6 +326,8 @@ import Testing
         ),
         (String(user.dropLast()), "cannot check"),
         (user + "\n" + user, ":2: the user stands twice"),
+        ("\u{FEFF}" + user + "\n" + user, "and the byte-order mark"),
+        (user + user, ":1: two users share a line"),
         (user.replacing("$04$", with: "$20$"), "cost"),
     ])
     func `a password file that cannot be used is refused`(text: String, words: String) throws {

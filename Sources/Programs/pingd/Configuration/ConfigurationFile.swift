@@ -197,9 +197,14 @@ extension ConfigurationFile {
             if line.prefix(while: \.isWhitespace).contains("\t") { return "; indent with spaces" }
             if line.contains("\u{A0}") { return "; replace the no-break space by a space" }
         }
-        return unquotedAddress(lines.suffix(2)).map {
-            "; put the IPv6 address in quotation marks: \"\($0)\""
-        } ?? ""
+        if let address = unquotedAddress(lines.suffix(2)) {
+            return "; put the IPv6 address in quotation marks: \"\(address)\""
+        }
+        let values = (lines.last ?? "").split(whereSeparator: "{,}".contains)
+        let needsQuotes: Bool = values.filter { !$0.contains("\"") }.contains {
+            $0.contains(": *") || ($0 + " ").ranges(of: ": ").count > 1
+        }
+        return needsQuotes ? "; put a value with * or : in quotation marks" : ""
     }
 
     /// An IPv6 address without quotation marks, which YAML takes for a list.

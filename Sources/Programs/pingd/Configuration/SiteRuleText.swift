@@ -198,6 +198,14 @@ enum SiteRuleText {
                 case .apr1(let line):
                     ("\(path):\(line): pingd cannot check apr1, the MD5 hash of htpasswd", remedy)
                 case .malformed(let line): ("\(path):\(line): not like USER:HASH", remedy)
+                case .repeated(let line) where hasByteOrderMark(path):
+                    (
+                        "\(path):\(line): the user stands twice",
+                        "remove one line, and the byte-order mark, which hides the first user "
+                            + "from htpasswd"
+                    )
+                case .joined(let line):
+                    ("\(path):\(line): two users share a line", "break it before the second name")
                 case .repeated(let line):
                     ("\(path):\(line): the user stands twice", "remove one line")
                 case .unknownHash(let line):
@@ -206,6 +214,11 @@ enum SiteRuleText {
                 }
             throw SettingError(problem, nextStep: nextStep, ofTarget: true)
         }
+    }
+
+    private static func hasByteOrderMark(_ path: String) -> Bool {
+        let bytes: [UInt8]? = try? InputFile.read(path, limitBytes: passwordFileBytes)
+        return bytes?.starts(with: "\u{FEFF}".utf8) == true
     }
 
     // MARK: Variables and the file
@@ -264,13 +277,17 @@ enum SiteRuleText {
 
     /// In braces, YAML makes a name without a value of what follows a comma, and of `NAME:VALUE`.
     ///
-    /// Such a name stays as it is written, so that it cannot pass for the removal of a header.
+    /// Such a name stays as it is written, so that it cannot pass for the removal of a header. The
+    /// rest of a cut value, such as `https://b.example`, must not pass for `NAME:VALUE` either.
     private static func header(at index: Int, in pairs: [(key: YAMLNode, value: YAMLNode)])
         -> String?
     {
         let (key, value) = pairs[index]
         guard let name = key.text, let text = value.value else { return key.text }
         let followsComma: Bool = index > 0 && pairs[index - 1].value.line == key.line
+        if value.isVoid, followsComma, !pairs[index - 1].value.isVoid {
+            return name.part(before: ":")
+        }
         return value.isVoid && (followsComma || name.contains(":")) ? name : "\(name): \(text)"
     }
 }

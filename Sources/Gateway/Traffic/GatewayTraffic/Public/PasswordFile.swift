@@ -12,6 +12,8 @@ package struct PasswordFile: Equatable, Sendable {
     package enum Flaw: Error, Equatable {
         case malformed(line: Int)
         case repeated(line: Int)
+        /// `htpasswd` has added a user to a file whose last line had no end.
+        case joined(line: Int)
         /// libcrypt cannot check the hash, or it is a password in plain text.
         case unknownHash(line: Int)
         /// What `htpasswd` writes without `-B`; libcrypt lacks it.
@@ -47,7 +49,8 @@ package struct PasswordFile: Equatable, Sendable {
             if tried.insert("\(parts[1]) \(hash.utf8.count)").inserted,
                 Self.hash([], like: hash)?.count != hash.utf8.count
             {
-                throw .unknownHash(line: number)
+                let isJoined: Bool = fields.count > 2 && fields[2].hasPrefix("$")
+                throw isJoined ? .joined(line: number) : .unknownHash(line: number)
             }
             guard hashes.updateValue(hash, forKey: fields[0]) == nil else {
                 throw .repeated(line: number)
