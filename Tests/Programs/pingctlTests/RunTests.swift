@@ -110,6 +110,18 @@ import Testing
         try eventually { try !node.ask("GET /status").body.contains("instance-expired") }
     }
 
+    @Test(arguments: [SIGTERM, SIGHUP, SIGINT, nil])
+    func `the last instance is missed unless Ctrl-C has ended it`(signal: Int32?) throws {
+        let node = try NodeProcess("node", Self.allowing)
+        let run = try start(script("v1") + " & read line", at: node.url)
+        _ = try #require(run.errors.wait(for: "is healthy at"))
+        if let signal { run.send(signal: signal) } else { run.write([0x0A]) }
+        #expect(try run.waitForExit() == 0)
+        try eventually {
+            try node.ask("GET /status").body.contains("redundancy-lost") == (signal != SIGINT)
+        }
+    }
+
     @Test func `a service manager hears that the command is ready once it serves`() throws {
         let node = try NodeProcess("node", Self.allowing)
         let path: String = Temporary.path()

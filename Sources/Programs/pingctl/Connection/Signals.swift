@@ -13,9 +13,9 @@ enum Signals {
     /// Whether SIGINT or SIGTERM has come since it is watched for.
     static var haveInterrupted: Bool { interruption.load(ordering: .sequentiallyConsistent) != 0 }
 
-    /// Whether SIGTERM has come, with which a supervisor stops a program.
-    static var haveTerminated: Bool {
-        interruption.load(ordering: .sequentiallyConsistent) == SIGTERM
+    /// Whether SIGINT has come, with which a person stops a program.
+    static var haveCancelled: Bool {
+        interruption.load(ordering: .sequentiallyConsistent) == SIGINT
     }
 
     /// Whether a second one has come; see `watchAgain`.

@@ -143,7 +143,7 @@ struct RunInstanceCommand: ClientCommand {
         do {
             server = try ServerProcess(words, variables: variables)
         } catch {
-            registration.remove(afterCrash: true)
+            registration.remove(as: InstanceEnd(hasCrashed: true))
             session.console.complain(CommandRun.sentence(of: error, command[0]))
             return .usage
         }
@@ -157,8 +157,7 @@ struct RunInstanceCommand: ClientCommand {
                     + "bind it to \(address.host) and {port}"
             )
         }
-        let hasFailed: Bool = if case .unhealthy = reason { true } else { server.hasFailed }
-        registration.remove(afterCrash: hasFailed && !Signals.haveInterrupted)
+        registration.remove(as: Self.end(of: server, for: reason))
         let (ending, wasKilled) = server.stop(within: killAfter)
         if wasKilled {
             session.console.complain(
@@ -166,6 +165,16 @@ struct RunInstanceCommand: ClientCommand {
             )
         }
         Glibc.exit(try conclude(reason, ending, registration, session.console))
+    }
+
+    /// Only Ctrl-C and a replacement say that the service does not need this instance any more.
+    private static func end(of server: ServerProcess, for reason: StopReason) -> InstanceEnd {
+        if Signals.haveInterrupted { return InstanceEnd(isExpectedBack: !Signals.haveCancelled) }
+        return switch reason {
+        case .unhealthy: InstanceEnd(hasCrashed: true)
+        case .ended where !server.hasFailed: InstanceEnd(isExpectedBack: true)
+        default: InstanceEnd(hasCrashed: server.hasFailed)
+        }
     }
 
     /// Port 0 leaves the choice to the system.

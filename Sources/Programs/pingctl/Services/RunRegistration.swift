@@ -81,11 +81,11 @@ struct RunRegistration {
     }
 
     /// Drains and removes the instance, as far as the node can be reached.
-    func remove(afterCrash: Bool = false) {
+    func remove(as planned: InstanceEnd) {
         guard registeredAt != nil else { return }
         let wait: Duration = options.drainTimeout
         let deadline: ContinuousClock.Instant = .now + wait
-        var end = InstanceEnd(hasCrashed: afterCrash, isExpectedBack: Signals.haveTerminated)
+        var end: InstanceEnd = planned
         if end != InstanceEnd() { end.hasServed = hasServed }
         while true {
             do throws(PingctlError) {
