@@ -197,6 +197,22 @@ import Testing
         #expect(outcome == .init(status: 0, output: Self.pong + "\n", errors: ""))
     }
 
+    @Test func `a node that may be restarting is tried every second, and later less often`() throws
+    {
+        var reconnection = Reconnection(limit: nil) { _ in }
+        reconnection.isPersistent = true
+        let url = try #require(NodeURL("127.0.0.1:1"))
+        let begin = ContinuousClock.now
+        var (now, pauses) = (begin, [Duration]())
+        while now < begin + .seconds(30) {
+            let next = try reconnection.fail(.transfer(.connectionTimedOut, url), at: now)
+            pauses.append(next - now)
+            now = next
+        }
+        #expect(pauses.prefix(10).allSatisfy { $0 <= .seconds(1) })
+        #expect(pauses.suffix(2).allSatisfy { $0 >= .seconds(8) })
+    }
+
     @Test func `a stream without a sign of life is broken off and made again`() throws {
         let server = try server(.held(Answer.stream([Self.opening])))
         let url = try #require(NodeURL(server.url))

@@ -8,6 +8,10 @@ import GatewayAPI
 /// Commands that keep running use it.
 struct Reconnection {
     private static let shortestPause = Duration.milliseconds(50)
+    /// For so long after a break, a try comes at least every second.
+    ///
+    /// A node that has restarted holds calls for only 5 s until their workers are back.
+    private static let restartTime = Duration.seconds(10)
 
     /// The pauses between tries grow from the first to the last of these.
     var pauses: ClosedRange<Duration> = .seconds(1)...Duration.seconds(10)
@@ -67,8 +71,9 @@ struct Reconnection {
         brokenAt = begin
         let first: Duration = max(retry ?? pauses.lowerBound, Self.shortestPause)
         var later: Backoff = backoff ?? Backoff(first, atMost: pauses.upperBound)
-        let next: Duration = later.next()
+        var next: Duration = later.next()
         backoff = later
+        if now - begin < Self.restartTime { next = min(next, max(first, .seconds(1))) }
         let due: ContinuousClock.Instant = now + next * Double.random(in: 0.8...1)
         return min(due, end ?? due)
     }
