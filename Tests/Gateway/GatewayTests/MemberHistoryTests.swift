@@ -67,6 +67,21 @@ import Testing
         try eventually { names(history) == (answers ? ["db-1"] : []) }
     }
 
+    @Test(arguments: [false, true])
+    func `a death that only gossip tells does not bring a forgotten member back`(
+        knowsOfForget: Bool
+    ) {
+        let (witness, newcomer) = (history(), history())
+        witness.hear(.died("db-1"))
+        #expect(witness.remove("db-1", from: witness.roster(.of([]))) == .removed)
+        clock.pass(5_000)
+        if knowsOfForget { _ = newcomer.adopt(witness.tombstones) }
+        newcomer.adopt([Member("db-1").dead(since: newcomer.now)])
+        #expect(names(newcomer) == (knowsOfForget ? [] : ["db-1"]))
+        _ = newcomer.adopt(witness.tombstones)
+        #expect(names(newcomer) == [])
+    }
+
     @Test func `another node's tombstones are bounded, and malformed ones are skipped`() throws {
         let odd =
             #"{"name":"a","reason":"later","age":1},{"name":"b","reason":"expired","age":1e99}"#

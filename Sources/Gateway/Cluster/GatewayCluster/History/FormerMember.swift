@@ -50,13 +50,19 @@ extension FormerMembers {
             .map(\.rawValue)
 
         /// Counts the time that has passed since the member's end by the time of day.
-        convenience init(_ member: Member, cause: String?, at now: ClockReading) {
+        convenience init(
+            _ member: Member,
+            cause: String?,
+            aliveAt: Int64? = nil,
+            at now: ClockReading
+        ) {
             let passed = max(0, now.wall - member.sinceUnixMilliseconds)
             self.init(
                 member,
                 cause: cause,
                 member.state == .dead ? .died : .left,
-                at: now.steady - passed
+                at: now.steady - passed,
+                aliveAt: aliveAt
             )
         }
 

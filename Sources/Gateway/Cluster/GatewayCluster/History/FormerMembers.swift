@@ -43,7 +43,10 @@ package struct FormerMembers: Sendable {
             hasLastTags = causes != nil
         }
 
-        func entry(at now: ClockReading) -> Entry { Entry(member, cause: cause, at: now) }
+        /// Gossip does not say when a member has ended, so any `forget` may have come afterwards.
+        func entry(at now: ClockReading) -> Entry {
+            Entry(member, cause: cause, aliveAt: hasLastTags ? nil : 0, at: now)
+        }
     }
 
     private(set) var entries: [String: Entry] = [:]
@@ -88,13 +91,11 @@ package struct FormerMembers: Sendable {
         let told: Member = end.member
         guard present[told.name] == nil else { return false }
         let known: Entry? = entries[told.name]
-        if end.hasLastTags {
-            let entry: Entry = end.entry(at: now)
-            if isOutranked(entry, by: tombstones, at: now) { return false }
-            if let known, entry.follows(known) {
-                insert(entry)
-                return true
-            }
+        let entry: Entry = end.entry(at: now)
+        if isOutranked(entry, by: tombstones, at: now) { return false }
+        if end.hasLastTags, let known, entry.follows(known) {
+            insert(entry)
+            return true
         }
         guard told.state == .dead else {
             if known == nil, expected == nil { return adopt(unseenLeave: end, at: now) }
@@ -117,7 +118,7 @@ package struct FormerMembers: Sendable {
                     && (told.address.isEmpty || told.incarnation > $0.member.incarnation)
             } ?? (entries.count < Self.limit)
         guard isLater, expected == nil else { return false }
-        insert(end.entry(at: now))
+        insert(entry)
         return true
     }
 
