@@ -127,6 +127,15 @@ import Testing
         #expect(node.findings.map(\.isNote) == [true])
     }
 
+    @Test func `incompatible versions are an error only while they come`() {
+        var node = NodeFacts(name: "a")
+        node.counts.incompatibleMessages = 3
+        node.latest = node.counts
+        #expect(node.findings.map(\.isError) == [true])
+        node.latest = NodeFacts.Counts()
+        #expect(node.findings.map(\.isNote) == [true])
+    }
+
     @Test func `a lane's route refutes a guess about a living member, but not a test`() {
         func judge(
             _ code: FindingCode,

@@ -239,19 +239,7 @@ enum NodeRules {
                 )
             )
         }
-        let versions = node.counts.incompatibleMessages
-        if versions > 0 {
-            findings.append(
-                FindingBody(
-                    .incompatibleVersions,
-                    of: node.name,
-                    "\(node.name) ignores a member with incompatible protocol versions.",
-                    advice:
-                        "Compare protocol and delegate of the members: pingctl members -o json.",
-                    evidence: ["It dropped \(versions) messages of that member \(time)."]
-                )
-            )
-        }
+        if node.counts.incompatibleMessages > 0 { findings.append(incompatibleVersions(node)) }
         let foreign: UInt64 = unreadable(node.counts)
         if foreign >= 10 { findings.append(foreignPackets(foreign, node)) }
         let dropped =
@@ -260,6 +248,21 @@ enum NodeRules {
             findings.append(dropping(dropped, node))
         }
         return findings
+    }
+
+    private static func incompatibleVersions(_ node: NodeFacts) -> FindingBody {
+        let isOver: Bool = node.latest?.incompatibleMessages == 0
+        let count: UInt64 = node.counts.incompatibleMessages
+        return FindingBody(
+            .incompatibleVersions,
+            as: isOver ? .note : nil,
+            of: node.name,
+            "\(node.name) \(isOver ? "ignored" : "ignores") a member with incompatible protocol "
+                + (isOver ? "versions, but not in the last 2 min." : "versions."),
+            advice: "Start all members with --serf, or none. The member that cannot join has the "
+                + "reason in its log.",
+            evidence: ["It dropped \(count) messages of that member \(recently(node))."]
+        )
     }
 
     private static func unreadable(_ counts: NodeFacts.Counts) -> UInt64 {
