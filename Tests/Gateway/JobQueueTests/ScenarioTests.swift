@@ -16,30 +16,27 @@ import Testing
             #expect(result.violations == [] && result.jobs > 20, "seed \(seed)")
         }
         #expect(results.contains { $0.lostDisks > 0 })
+        #expect(results[0] == QueueScenario.run(seed: seeds[0]), "a seed gives the same run again")
     }
 
     /// An unnoticed return, a slow inquiry, a primary that seems to lack a job, damage that passes.
-    @Test(.longerWhenAsked, arguments: [1_439, 3_905, 5_117, 8_409, 6_934])
+    @Test(.whenAsked, arguments: [1_439, 3_905, 5_117, 8_409, 6_934])
     func `rare orders of events keep the promises too`(seed: UInt64) {
         #expect(QueueScenario.run(seed: seed).violations == [])
     }
 
     /// A new first holder gives up for its slow disk, with a late answer in its last commit.
-    @Test(.longerWhenAsked) func `the last commit of a slow holder does not stop the others`() {
+    @Test(.whenAsked) func `the last commit of a slow holder does not stop the others`() {
         #expect(QueueScenario.run(seed: 2_411).violations == [])
     }
 
     /// A wiped holder's disk hangs for just under a step, so that its call seems to be late.
-    @Test(.longerWhenAsked) func `a holder does not take its own delay for another's silence`() {
+    @Test(.whenAsked) func `a holder does not take its own delay for another's silence`() {
         #expect(QueueScenario.run(seed: 3_260).violations == [])
     }
 
     @Test func `the check notices a planted loss`() {
         let violations = QueueScenario.run(seed: 3, plantsLoss: true).violations
         #expect(violations.contains { $0.hasSuffix("is lost") })
-    }
-
-    @Test func `a seed gives the same run again`() {
-        #expect(QueueScenario.run(seed: 4) == QueueScenario.run(seed: 4))
     }
 }
