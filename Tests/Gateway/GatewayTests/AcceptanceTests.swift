@@ -41,7 +41,10 @@ import Testing
         await old.stop()
         let new = try await start("web", join: seed, serf: serf)
         try await eventually { () async throws in try isReady(new) }
-        #expect(seed.node.snapshot.member(named: "web")?.address == new.node.boundAddress)
+        func listed() -> Member? { seed.node.snapshot.member(named: "web") }
+        // A seed answers a join before it merges it. Until then it lists the member as left.
+        #expect(listed().map { $0.address == new.node.boundAddress || $0.state == .left } == true)
+        try await eventually { () async in listed()?.address == new.node.boundAddress }
     }
 
     @Test func `a second node with a member's name is not ready, and the member stays so`()
