@@ -2,8 +2,8 @@
 """Makes a release of the last commit, and prints the command that tags it.
 
 Refuses a version with -dev, and a changelog that has no date for it. Records what the release
-promises in Tests/Released, and commits that. Then it builds the archives, the packages and the
-image into .build/release-VERSION, and runs the checks for which CI has no time.
+promises in Tests/Released, and commits that. Then it runs the checks for which CI has no time, and
+builds the archives, the packages and the image into .build/release-VERSION.
 
 That takes about three hours on two cores, and needs root. A step that has passed runs again only if
 one of its inputs has changed, so the same command goes on after an interruption or a mend.
@@ -28,7 +28,8 @@ from lab.releases import commit_of
 PROGRAMS = ("Package.swift", "Sources", "openapi.yaml", "scripts/parts")
 # The pages are left out, since CI checks them for every commit.
 TESTS = (*PROGRAMS, "Tests", "scripts/test")
-CAMPAIGNS = (*PROGRAMS, "Tests/Campaigns", "scripts/packaging", "docs/guide.md", "docs/guide",
+PACKAGES = (*PROGRAMS, "scripts/packaging")
+CAMPAIGNS = (*PROGRAMS, "Tests/Campaigns", "scripts/packaging/pingd.*", "docs/guide*",
              "docs/recipes/celery.md")
 
 
@@ -38,16 +39,14 @@ class Step:
 
     name: str
     command: str
-    # The paths on which its result depends.
+    # The paths or patterns of the files on which its result depends.
     inputs: tuple[str, ...] = (".",)
 
 
 RECORD = Step("record", "PINGD_RECORD_RELEASE=1 scripts/test --filter Released", TESTS)
 STEPS = [
-    Step("archives", 'scripts/packaging/archives --output "$output"'),
-    Step("packages", 'scripts/packaging/trial --packages "$output"'),
-    Step("service", 'scripts/packaging/trial-systemd --packages "$output"'),
-    Step("image", 'scripts/packaging/image --output "$output" $bases'),
+    Step("packages", "scripts/packaging/trial", PACKAGES),
+    Step("service", "scripts/packaging/trial-systemd", PACKAGES),
     Step("library", "scripts/packaging/trial-library", PROGRAMS),
     Step("earlier", 'mkdir -p "$work/earlier" && git archive "$earlier_commit" | '
          'tar -x -C "$work/earlier" && source scripts/parts/build.bash && cd "$work/earlier" && '
@@ -64,6 +63,9 @@ STEPS = [
     # The compiler does not always make the same code, so a difference is told, and no failure.
     Step("twice", 'scripts/packaging/archives --output "$work/twice" --twice || (($? == 2))',
          PROGRAMS),
+    # These come last, since they contain the pages, and so every commit outdates them.
+    Step("archives", 'scripts/packaging/archives --output "$output"'),
+    Step("image", 'scripts/packaging/image --output "$output" $bases'),
 ]
 
 
@@ -114,7 +116,7 @@ class Release:
             "bases": "--own-bases" if has_own_bases else "", "PINGD_REQUIRE_PEERS": "1"}
 
     def fingerprint(self, step: Step) -> str:
-        inputs = step.command + git("ls-tree", "-r", "HEAD", "--", *step.inputs)
+        inputs = step.command + git("ls-files", "--stage", "--", *step.inputs)
         return hashlib.sha256(inputs.encode()).hexdigest()
 
     def has_passed(self, step: Step) -> bool:
@@ -139,7 +141,8 @@ class Release:
         if git("status", "--porcelain"):
             refuse(f"files have changed during the step {step.name}, so it does not count")
         (self.work / f"{step.name}.passed").write_text(self.fingerprint(step))
-        print(f"passed in {(time.monotonic() - begin) / 60:.0f} min", *lines[-1:], sep="\n  ")
+        print(f"passed in {(time.monotonic() - begin) / 60:.0f} min", *lines[-1:], sep="\n  ",
+              flush=True)
 
     def commit_records(self) -> None:
         shutil.copy("openapi.yaml", f"Tests/Released/openapi-{self.version}.yaml")
