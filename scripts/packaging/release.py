@@ -175,6 +175,9 @@ def main() -> None:
                         help="make the image's bases here, instead of pulling them")
     parser.add_argument("--list", action="store_true",
                         help="only check the commit, and say which steps have passed")
+    parser.add_argument("--only", action="append", metavar="STEP",
+                        choices=[step.name for step in steps],
+                        help="run only this step, and make no release; repeatable")
     options = parser.parse_args()
     release = Release(options.own_bases)
     if options.list:
@@ -190,8 +193,10 @@ def main() -> None:
         for name in "archives", "image":
             (release.work / f"{name}.passed").unlink(missing_ok=True)
     for step in steps:
-        release.run(step)
-    release.finish()
+        if not options.only or step.name in options.only:
+            release.run(step)
+    if not options.only:
+        release.finish()
 
 
 if __name__ == "__main__":
