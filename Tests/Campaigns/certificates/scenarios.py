@@ -82,7 +82,7 @@ def killed_owner(site: Site) -> str:
         site.expect_members(site.gateways)
         site.authority.edit = kill
         site.publish(host)
-        expect(f"the request {step}", lambda killed=killed: killed and not killed[0].process)
+        expect(f"the request {step}", lambda killed=killed: killed and not killed[0].is_running)
         certificate = site.agree(host)
         killed[0].start()
         check(site.agree(host) == certificate, "the returned owner has replaced the certificate")
