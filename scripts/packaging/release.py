@@ -47,7 +47,7 @@ RECORD = Step("record", "PINGD_RECORD_RELEASE=1 scripts/test --filter Released",
 STEPS = [
     Step("packages", "scripts/packaging/trial", PACKAGES),
     Step("service", "scripts/packaging/trial-systemd", PACKAGES),
-    Step("library", "scripts/packaging/trial-library", PROGRAMS),
+    Step("library", "scripts/packaging/trial-library", PACKAGES),
     Step("earlier", 'mkdir -p "$work/earlier" && git archive "$earlier_commit" | '
          'tar -x -C "$work/earlier" && source scripts/parts/build.bash && cd "$work/earlier" && '
          "quick_build --product pingd", ("Tests/Released/commits.txt",)),
@@ -62,7 +62,7 @@ STEPS = [
     Step("addresses", "scripts/test --sanitize address", TESTS),
     # The compiler does not always make the same code, so a difference is told, and no failure.
     Step("twice", 'scripts/packaging/archives --output "$work/twice" --twice || (($? == 2))',
-         PROGRAMS),
+         PACKAGES),
     # These come last, since they contain the pages, and so every commit outdates them.
     Step("archives", 'scripts/packaging/archives --output "$output"'),
     Step("image", 'scripts/packaging/image --output "$output" $bases'),
