@@ -61,7 +61,7 @@ STEPS = [
     Step("threads", "scripts/test --sanitize thread", TESTS),
     Step("addresses", "scripts/test --sanitize address", TESTS),
     # The compiler does not always make the same code, so a difference is told, and no failure.
-    Step("twice", 'scripts/packaging/archives --output "$work/twice" --twice || (($? == 2))',
+    Step("twice", 'scripts/packaging/archives --output "$work/twice" --twice || (($? == 3))',
          PACKAGES),
     # These come last, since they contain the pages, and so every commit outdates them.
     Step("archives", 'scripts/packaging/archives --output "$output"'),
