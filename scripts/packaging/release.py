@@ -27,7 +27,7 @@ from lab.releases import commit_of
 
 PROGRAMS = ("Package.swift", "Sources", "openapi.yaml", "scripts/parts")
 # The pages are left out, since CI checks them for every commit.
-TESTS = (*PROGRAMS, "Tests", "scripts/test")
+TESTS = (*PROGRAMS, "Tests", ":(exclude)Tests/Campaigns", "scripts/test")
 PACKAGES = (*PROGRAMS, "scripts/packaging")
 CAMPAIGNS = (*PROGRAMS, "Tests/Campaigns", "scripts/packaging/pingd.*", "docs/guide*",
              "docs/recipes/celery.md")
