@@ -34,7 +34,7 @@ CLIENTS, PAUSE = 4, 0.01
 USUAL_SECONDS = 0.005
 os.environ["PATH"] += ":/usr/sbin:/sbin"
 # With the usual pause, restarts would be slower than an operator's.
-expect = functools.partial(waiting.expect, pause=0.02)
+expect = functools.partial(waiting.expect, seconds=30, pause=0.02)
 
 
 class Site:

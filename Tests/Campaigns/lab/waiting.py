@@ -8,7 +8,7 @@ from collections.abc import Callable
 # What a request to a program raises if the program is down, or ends meanwhile.
 NO_ANSWER = (OSError, http.client.HTTPException, ValueError)
 # Far beyond what any step needs, also on a machine that is overloaded.
-STEP_SECONDS = 120
+STEP_SECONDS = 60
 
 
 class Broken(Exception):

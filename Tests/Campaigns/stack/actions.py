@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from lab.waiting import Broken, expect
+from lab.waiting import Broken
 from stack.checker import (
     CRASH_SECONDS,
     JOB_SECONDS,
@@ -17,7 +17,7 @@ from stack.checker import (
     Outage,
 )
 from stack.guide import DATABASE, MONITOR, commands
-from stack.hosts import NAMES, SITE, Host
+from stack.hosts import NAMES, SITE, Host, expect
 from stack.trial import Trial
 
 Action = Callable[[Trial, Host], None]

@@ -7,12 +7,12 @@ import threading
 import time
 from collections.abc import Iterator
 
-from lab.waiting import Broken, expect
+from lab.waiting import Broken
 from stack import actions
 from stack.actions import WEBS, Action
 from stack.disks import PULSE
 from stack.guide import MONITOR, Stack
-from stack.hosts import NAMES, Host
+from stack.hosts import NAMES, Host, expect
 from stack.restarts import restart, runs_release, upgrade
 from stack.trial import Trial
 

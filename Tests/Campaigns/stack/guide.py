@@ -14,8 +14,7 @@ from typing import Any
 from certificates.authority import Pebble, resolve
 from lab import REPOSITORY
 from lab.network import Network
-from lab.waiting import expect
-from stack.hosts import NAMES, SITE, Host
+from stack.hosts import NAMES, SITE, Host, expect
 from stack.packages import Packages
 
 PAGE = (REPOSITORY / "docs/guide.md").read_text()

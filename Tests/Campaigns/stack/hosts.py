@@ -10,11 +10,13 @@ import os
 import shutil
 import signal
 import subprocess
+from collections.abc import Callable
 from pathlib import Path
 
+from lab import waiting
 from lab.network import Network, address
 from lab.sickness import Disk, Preload
-from lab.waiting import STEP_SECONDS, Broken, expect
+from lab.waiting import Broken
 
 NAMES = ["web1", "web2", "back1", "back2", "back3"]
 SITE = "shop.example.com"
@@ -24,6 +26,12 @@ ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "HOME": "/var/admin", "LANG": "C.UT
                "CURL_CA_BUNDLE": "/srv/guide/trusted.pem",
                # With cgroup v1, systemd in a container can miss the end of a unit's last process.
                "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"}
+# One step may boot a host, or drain a node.
+STEP_SECONDS = 120
+
+
+def expect(what: str, holds: Callable[[], object], seconds: float = STEP_SECONDS) -> None:
+    waiting.expect(what, holds, seconds)
 
 
 def own_control_groups() -> list[Path]:

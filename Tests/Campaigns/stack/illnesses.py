@@ -5,10 +5,10 @@ import contextlib
 import time
 from collections.abc import Callable, Iterator
 
-from lab.waiting import Broken, expect
+from lab.waiting import Broken
 from stack.actions import Action, all_of, forwards_of, frozen, rejoin, retire
 from stack.checker import SILENCE_SECONDS, Harm, Outage
-from stack.hosts import NAMES, Host
+from stack.hosts import NAMES, Host, expect
 from stack.trial import Trial
 
 Illness = Callable[[Trial, Host], contextlib.AbstractContextManager[None]]

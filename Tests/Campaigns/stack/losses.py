@@ -5,11 +5,11 @@ import contextlib
 import sqlite3
 import time
 
-from lab.waiting import Broken, expect
+from lab.waiting import Broken
 from stack.actions import WEBS, all_of, forwards_of, hold, without_power
 from stack.checker import TRUTH_SECONDS, Harm, Outage
 from stack.guide import DATABASE, MONITOR, commands
-from stack.hosts import Host
+from stack.hosts import Host, expect
 from stack.trial import HEALING_SECONDS, Trial
 
 # The orders that wait, at least, when a disk is destroyed.

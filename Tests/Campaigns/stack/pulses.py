@@ -10,11 +10,11 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-from lab.waiting import Broken, expect
+from lab.waiting import Broken
 from stack.checker import Observations
 from stack.disks import PULSE
 from stack.guide import Stack
-from stack.hosts import NAMES, Host
+from stack.hosts import NAMES, Host, expect
 from stack.progress import Flow, TrackedJob, long_pauses, pauses, wrong_runs
 
 BEAT_SECONDS, LEASE_SECONDS = 1, 5

@@ -7,12 +7,12 @@ import time
 from functools import partial
 from typing import Any
 
-from lab.waiting import Broken, expect
+from lab.waiting import Broken
 from stack.applications import Celery, Pool, Programs
 from stack.checker import Harm, ReleasedStop
 from stack.disks import PULSE
 from stack.guide import DATABASE, commands
-from stack.hosts import Host
+from stack.hosts import Host, expect
 from stack.restart_checker import DURABLE, Restart
 from stack.steady import FAILURES, Clients, ask, require
 from stack.trial import Trial, refuse

@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from lab.waiting import Broken, expect
+from lab.waiting import Broken
 from stack.checker import (
     JOB_SECONDS,
     VISITOR_SECONDS,
@@ -29,7 +29,7 @@ from stack.checker import (
     wrong_rows,
 )
 from stack.guide import Stack
-from stack.hosts import Host
+from stack.hosts import Host, expect
 from stack.pulses import Pulses
 from stack.truth import Truth
 from stack.visitors import Entrance, Visitors

@@ -12,11 +12,11 @@ import uuid
 from collections.abc import Callable
 from functools import partial
 
-from lab.waiting import Broken, expect
+from lab.waiting import Broken
 from stack.checker import SLOW_SECONDS, Breach, Observations
 from stack.disks import Disks, Unreadable, read_jobs
 from stack.guide import Stack
-from stack.hosts import Host
+from stack.hosts import Host, expect
 from stack.visitors import NO_RESPONSE, Backend, Visitors
 
 VISIT_SECONDS, DISK_SECONDS, PULSE_SECONDS = 0.5, 1, 0.1
