@@ -348,7 +348,7 @@ class MemberLists(Promise):
         self.files: list[tuple[float, set[str]]] = []
         self.process = subprocess.Popen(
             cluster.nodes[0].pingctl("members", "-o", "template={{name}}", "--watch",
-                            "--reconnect", "1h", "--file", str(cluster.folder / "members"))
+                                     "--reconnect", "1h", "--file", str(cluster.folder / "members"))
             + ["--", "xargs", "echo", "loaded"],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         in_background(self.follow)

@@ -101,7 +101,7 @@ class Handler(Reader):
         super().__init__(node, "handler")
         self.process = subprocess.Popen(
             node.pingctl("events", "--types", "user-event", "--after", "0",
-                            "--reconnect", "1h", "--state", str(cluster.folder / "handler"))
+                         "--reconnect", "1h", "--state", str(cluster.folder / "handler"))
             + ["--", "sh", "-c", 'echo "ran $PINGCTL_EVENT_NAME"'],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         in_background(self.follow)
