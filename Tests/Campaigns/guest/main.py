@@ -2,13 +2,13 @@
 """Has a cluster with guests and its control take the same steps, and compares their servers."""
 
 import argparse
+import contextlib
 import os
 import random
 import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -22,6 +22,7 @@ from lab.campaign import chosen
 from lab.network import Network, address
 from lab.node import new_key
 from lab.waiting import NO_ANSWER, until
+from lab.workspace import workspace
 
 SERVERS = ("server1", "server2", "server3")
 CLIENTS = ("client1", "client2")
@@ -36,6 +37,8 @@ DRAINING_SECONDS = 20
 
 # What is done, and to or by which member.
 Step = tuple[str, str]
+# A class of members, and the program that they run.
+Kind = tuple[type[Member], Path]
 
 
 def draw_round(draws: random.Random) -> Iterator[Step]:
@@ -179,6 +182,27 @@ def compare(hosts: list[Host], steps: list[Step]) -> int:
     return 2 if control.faults else int(bool(found))
 
 
+def compare_beside(agent: Kind, guest: Kind, steps: list[Step], network: Network,
+                   folder: Path) -> int:
+    """Makes a cluster of agents with such guests, and its control. Returns the exit code."""
+    with contextlib.ExitStack() as ends:
+        def member(name: str, kind: type[Member], program: Path, place: Path) -> Member:
+            number = len(network.keepers)
+            network.add_host(number)
+            made = kind(name, program, address(number), network.on(number), place)
+            ends.callback(made.space.close)
+            return made
+
+        hosts = [Host({name: member(name, *(kind if name in GUESTS else agent), folder / place)
+                       for name in NAMES})
+                 for kind, place in [(guest, "pingd"), (agent, "control")]]
+        try:
+            return compare(hosts, steps)
+        except TimeoutError as error:
+            print(error)
+            return 2
+
+
 def run(options: argparse.Namespace) -> int:
     kinds = {"consul": (ConsulAgent, options.consul or shutil.which("consul")),
              "serf": (SerfAgent, shutil.which("serf"))}
@@ -191,31 +215,13 @@ def run(options: argparse.Namespace) -> int:
     draws = random.Random(options.seed)
     steps = [("join", name) for name in GUESTS]
     steps += [step for _ in range(options.rounds) for step in draw_round(draws)]
-    network, folder = Network(0), Path(tempfile.mkdtemp(prefix="pingd-guest-"))
-
-    def member(name: str, kind: type[Member], program: Path, place: Path) -> Member:
-        number = len(network.keepers)
-        network.add_host(number)
-        return kind(name, program, address(number), network.on(number), place)
-
-    code = 0
-    for title, kind, program in programs:
-        print(f"Beside {title}:", flush=True)
-        hosts = [
-            Host({name: member(name, *(guest if name in GUESTS else (kind, program)), place)
-                  for name in NAMES})
-            for guest, place in [((Guest, options.pingd), folder / title / "pingd"),
-                                 ((kind, program), folder / title / "control")]
-        ]
-        try:
-            code = max(code, compare(hosts, steps))
-        except TimeoutError as error:
-            print(error)
-            code = 2
-        for host in hosts:
-            for one in host.members.values():
-                one.end(signal.SIGKILL)
-    print(f"The logs are in {folder}." if code else "No harm.")
-    if not code:
-        shutil.rmtree(folder)
-    return code
+    network, code = Network(0), 0
+    with workspace("guest") as space:
+        for title, kind, program in programs:
+            print(f"Beside {title}:", flush=True)
+            code = max(code, compare_beside((kind, program), (Guest, options.pingd), steps,
+                                            network, space.folder / title))
+        if code:
+            sys.exit(code)
+    print("No harm.")
+    return 0

@@ -4,11 +4,9 @@
 They run in the networks of the stack's hosts, but outside the containers, which lack Celery.
 """
 
-import contextlib
 import os
 import re
 import select
-import signal
 import socket
 import struct
 import subprocess
@@ -16,6 +14,7 @@ import tempfile
 from pathlib import Path
 
 from lab import REPOSITORY
+from lab.workspace import Command, Process, Workspace
 from stack.guide import SQS, Stack
 from stack.hosts import Host
 from stack.restart_checker import TaskRun
@@ -34,17 +33,14 @@ class Programs:
     def __init__(self, stack: Stack, host: Host) -> None:
         self.stack = stack
         self.folder = Path(tempfile.mkdtemp(prefix="clients-", dir=host.folder))
-        self.processes: list[subprocess.Popen[str]] = []
+        self.space = Workspace(self.folder)
 
-    def start(self, host: Host, command: list[str | Path], variables: dict[str, str],
-              is_asked: bool = False) -> subprocess.Popen[str]:
-        with open(self.folder / f"{host.name}.log", "a") as log:
-            self.processes.append(subprocess.Popen(
-                [*self.stack.network.on(host.number), *command], cwd=self.folder, text=True,
-                env={"PATH": os.environ["PATH"], "HOME": str(self.folder)} | variables,
-                stdin=subprocess.PIPE, stdout=subprocess.PIPE if is_asked else log, stderr=log,
-                start_new_session=True))
-        return self.processes[-1]
+    def start(self, host: Host, command: Command, variables: dict[str, str],
+              **options: int) -> Process:
+        return self.space.start(
+            host.name, [*self.stack.network.on(host.number), *command], cwd=self.folder,
+            env={"PATH": os.environ["PATH"], "HOME": str(self.folder)} | variables,
+            start_new_session=True, **options)
 
     def serve_calls(self, host: Host, method: str) -> None:
         """The reply is the call's body."""
@@ -52,9 +48,7 @@ class Programs:
                           "--parallel", "2", "--", "cat"], {"PINGCTL_TOKEN": self.stack.token})
 
     def close(self) -> None:
-        for process in self.processes:
-            with contextlib.suppress(ProcessLookupError), process:
-                os.killpg(process.pid, signal.SIGKILL)
+        self.space.close()
 
 
 class Celery:
@@ -74,12 +68,12 @@ class Celery:
             programs.start(host, [CELERY_PYTHON, "-m", "celery", "--app", "celery_client", "worker",
                                   "--concurrency", "3"], variables | {"HOST": host.name})
         self.sender = programs.start(hosts[0], [CELERY_PYTHON, "-m", "celery_client"], variables,
-                                     is_asked=True)
+                                     bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def send(self, text: str) -> None:
         assert self.sender.stdin and self.sender.stdout
-        print(text, file=self.sender.stdin, flush=True)
-        require(self.sender.stdout.readline(), "\n")
+        self.sender.stdin.write(f"{text}\n".encode())
+        require(self.sender.stdout.readline().decode(), "\n")
 
     def runs(self) -> list[TaskRun]:
         lines = self.log.read_text().split("\n")[:-1]
