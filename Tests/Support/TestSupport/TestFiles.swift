@@ -36,8 +36,12 @@ package enum Temporary {
     }
 
     /// A line for `sh` that runs `command` with a standard output that has no room (`EFBIG`).
+    ///
+    /// The output is a sparse file that has reached the limit. A limit of 0 would also stop the
+    /// thread sanitizer, which writes a file before `main`.
     package static func withFullOutput(_ command: String) -> String {
-        "trap '' XFSZ; ulimit -f 0; \(command) > \(path())"
+        let file: String = path()
+        return "truncate --size 16M \(file); trap '' XFSZ; ulimit -f 16384; \(command) >> \(file)"
     }
 
     /// An empty folder.
