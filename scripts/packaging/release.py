@@ -25,10 +25,12 @@ from typing import NoReturn
 
 from lab.releases import commit_of
 
-PROGRAMS = ("Package.swift", "Sources", "openapi.yaml", "scripts/parts")
+PROGRAMS = ("Package.swift", "Sources", "openapi.yaml", "scripts/parts/build.bash",
+            "scripts/parts/embedding")
 # The pages are left out, since CI checks them for every commit.
-TESTS = (*PROGRAMS, "Tests", ":(exclude)Tests/Campaigns", "scripts/test")
-PACKAGES = (*PROGRAMS, "scripts/packaging")
+TESTS = (*PROGRAMS, "Tests", ":(exclude)Tests/Campaigns", "scripts/test", "scripts/parts/testing")
+SANITIZED = (*TESTS, "scripts/parts/sanitizers")
+PACKAGES = (*PROGRAMS, "scripts/packaging", ":(exclude)scripts/packaging/release.py")
 CAMPAIGNS = (*PROGRAMS, "Tests/Campaigns", "scripts/packaging/pingd.*", "docs/guide*",
              "docs/recipes/celery.md")
 
@@ -58,8 +60,8 @@ STEPS = [
     Step("api", "scripts/soak --api", (*CAMPAIGNS, "Tests/Released")),
     Step("stack", "scripts/soak --stack --minutes 30", CAMPAIGNS),
     Step("swift-test", "swift test", TESTS),
-    Step("threads", "scripts/test --sanitize thread", TESTS),
-    Step("addresses", "scripts/test --sanitize address", TESTS),
+    Step("threads", "scripts/test --sanitize thread", SANITIZED),
+    Step("addresses", "scripts/test --sanitize address", SANITIZED),
     # The compiler does not always make the same code, so a difference is told, and no failure.
     Step("twice", 'scripts/packaging/archives --output "$work/twice" --twice || (($? == 3))',
          PACKAGES),
