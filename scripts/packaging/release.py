@@ -130,6 +130,7 @@ class Release:
             print(f"{step.name}: has passed before")
             return
         log, begin = self.work / f"{step.name}.log", time.monotonic()
+        inputs = self.fingerprint(step)
         print(f"{step.name}: ", end="", flush=True)
         with log.open("wb") as file:
             status = subprocess.call(["bash", "-o", "pipefail", "-c", step.command], stdout=file,
@@ -140,9 +141,10 @@ class Release:
             refuse(f"this has failed, and {log} has its output: {step.command}")
         if step is RECORD:
             self.commit_records()
-        if git("status", "--porcelain"):
+            inputs = self.fingerprint(step)
+        if git("status", "--porcelain") or inputs != self.fingerprint(step):
             refuse(f"files have changed during the step {step.name}, so it does not count")
-        (self.work / f"{step.name}.passed").write_text(self.fingerprint(step))
+        (self.work / f"{step.name}.passed").write_text(inputs)
         print(f"passed in {(time.monotonic() - begin) / 60:.0f} min", *lines[-1:], sep="\n  ",
               flush=True)
 
