@@ -118,8 +118,8 @@ import Testing
                 let answer = try pair.served.ask(line, body: Array(body.utf8))
                 #expect(answer.status == 200 && answer.body.contains(#""told":true"#))
             }
-            let seen = pair.second.snapshot.member(named: "node1")?.metadata
-            #expect(seen.map { String(decoding: $0, as: UTF8.self) } == #"{"role":"web"}"#)
+            let tags = Array(#"{"role":"web"}"#.utf8)
+            try eventually { pair.second.snapshot.member(named: "node1")?.metadata == tags }
             let body = try pair.list(until: "alive")
             #expect(body.members[0].meta?["role"] == .string("web"))
         }
