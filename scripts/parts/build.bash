@@ -39,6 +39,8 @@ refuse_warnings() {
 # For what is shipped and measured: optimised, with Swift's runtime in the program.
 release_folder=$(realpath --canonicalize-missing "${PINGD_SCRATCH:-.build-package}")
 release=(--configuration release --static-swift-stdlib --scratch-path "$release_folder"
+    # Information for debuggers takes time, and the packages are stripped of it.
+    -debug-info-format none
     # Every other build checks at run time that accesses to a property do not overlap. Here that
     # would take a twelfth of the instructions of a relayed request.
     -Xswiftc -enforce-exclusivity=unchecked
