@@ -146,6 +146,8 @@ import Testing
             previous: BatchEnd(identity: 0x0102, number: 2, token: 7),
             token: 8
         )
+        let checked = CheckedBatch(body: header.bytes + batch.bytes, isNext: true)
+        #expect(CheckedBatch(checked.bytes) == checked)
         let full = InboxFull(held: 4, highest: 9)
         #expect(OutboxBatch(batch.bytes)?.entries == entries)
         #expect(NextBatchHeader(header.bytes + batch.bytes) == header)
@@ -155,8 +157,20 @@ import Testing
             in: [
                 "with a topic: \(batch.bytes.escaped)", "next: \(header.bytes.escaped)",
                 "full: \(full.text)", "not the next: \(NextBatchHeader.refusal)",
+                "checked: \(checked.bytes.escaped)", "damaged: \(CheckedBatch.refusal)",
             ]
         )
+    }
+
+    @Test func `tombstones have the text that was released`() throws {
+        let lines: [String] = try [Tombstones.Reason.forgotten, .expired].map { reason in
+            var tombstones = Tombstones()
+            tombstones.add(.init(reason: reason, time: 1_000), for: "one")
+            let read = try Tombstones(json: tombstones.json(at: 1_500), at: 1_500)
+            #expect(read == tombstones)
+            return String(decoding: tombstones.json(at: 1_500), as: UTF8.self)
+        }
+        try Released.expectKept("methods/tombstone-forms.txt", in: lines)
     }
 
     @Test func `records of instances have the bytes that were released`() throws {

@@ -149,6 +149,7 @@ log-level: critical
 discover: office
 keep-dead: 168h
 keep-left: 30m
+leave-on-stop: true
 reconnect-timeout: 0s
 http-origin: [https://console.example.com, "http://localhost:3000"]
 http-tls-cert: FOLDER/tls/n.pem

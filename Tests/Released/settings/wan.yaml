@@ -52,6 +52,7 @@ keep-left: 24h
 key:
 keyring:
 label:
+leave-on-stop: false
 log-format: text
 log-level: info
 meta:

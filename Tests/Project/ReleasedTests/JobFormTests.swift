@@ -6,8 +6,8 @@ import Testing
 
 @testable import JobQueue
 
-/// The bytes of `pingd.queue` and `pingd.job-sync` between members of 0.6.0 and later.
-@Suite(.scoped) struct SecondJobFormTests {
+/// The bytes of `pingd.queue` and `pingd.job-sync` in their second form (0.6.0) and third (0.7.0).
+@Suite(.scoped) struct JobFormTests {
     private let token = LeaseToken(job: 7, lease: 2, member: "one")
     private let content = JobContent([65], attributes: ["trace": "a1"])
     private let cutoff = JobPurge.Cutoff(run: 3, time: .origin - .seconds(4))
@@ -35,14 +35,21 @@ import Testing
         settings.isPaused = true
     }
 
-    @Test func `requests have the bytes that were released`() throws {
+    private static let forms: [JobForm] = [.second, .third]
+
+    private func record(_ name: String, _ form: JobForm) -> String {
+        "methods/\(name)\(form == .third ? "-3" : "").txt"
+    }
+
+    @Test(arguments: forms) func `requests have the bytes that were released`(form: JobForm) throws
+    {
         var added = NewJob(id: 7, settings.defaults, content)
         added.fallback = JobChoices(JobOptions())
         var purge = JobPurge([.waiting, .delayed], upTo: cutoff, includesCopies: true)
         purge.after = job.position
         var change = SettingsChange(settings, revision: 8)
         change.fields = [.lease, .ttl, .paused]
-        let actions: [QueueRequest.Action] = [
+        var actions: [QueueRequest.Action] = [
             .add([added], minCopies: 2),
             .lease(limit: 3, duration: nil, wait: .seconds(1), worker: "w"),
             .acknowledge([token]), .extend([token], by: .seconds(1), worker: "w"),
@@ -52,12 +59,17 @@ import Testing
             .list(.delayed, after: job.position, limit: 3), .show(7), .cancel([7]), .run([7]),
             .cutoff(age: .seconds(1)), .purge(purge), .settings(nil), .settings(change),
         ]
-        let requests = actions.map { QueueRequest($0, in: "q", form: .second) }
+        if form == .third {
+            var later = settings
+            later.maxWait = .seconds(60)
+            actions += [.free([7]), .settings(SettingsChange(later, revision: 9))]
+        }
+        let requests = actions.map { QueueRequest($0, in: "q", form: form) }
         #expect(requests.map { QueueRequest.read($0.bytes) } == requests)
-        try Released.expectKept("methods/queue-calls.txt", in: requests.map(\.bytes.escaped))
+        try Released.expectKept(record("queue-calls", form), in: requests.map(\.bytes.escaped))
     }
 
-    @Test func `replies have the bytes that were released`() throws {
+    @Test(arguments: forms) func `replies have the bytes that were released`(form: JobForm) throws {
         var leased = JobRequests.Leased(
             token: token,
             attempt: 1,
@@ -84,9 +96,9 @@ import Testing
             .purged(3, next: job.position), .settings(settings, copies: 2), .cutoff(cutoff),
             .superseded(by: 9),
         ]
-        let bytes = replies.map { $0.bytes(in: .second) }
+        let bytes = replies.map { $0.bytes(in: form) }
         #expect(bytes.map(QueueReply.read) == replies)
-        try Released.expectKept("methods/queue-replies.txt", in: bytes.map(\.escaped))
+        try Released.expectKept(record("queue-replies", form), in: bytes.map(\.escaped))
     }
 
     @Test
@@ -103,7 +115,11 @@ import Testing
         #expect(QueueRequest(.settings(.init(later, revision: 1)), in: "q").leastForm == .third)
     }
 
-    @Test func `holders exchange jobs and settings in the bytes that were released`() throws {
+    @Test(arguments: forms)
+    func `holders exchange jobs and settings in the bytes that were released`(form: JobForm) throws
+    {
+        var job = job
+        job.count = form == .third ? 3 : 1
         let stored = StoredSettings(settings, revision: 8)
         let id = JobIDs.settings(of: "q")
         var ofSettings = Job(id, in: "q", JobOptions(), by: "one", replicas: ["one"], at: .origin)
@@ -112,22 +128,22 @@ import Testing
         let call = JobSyncCall(
             run: 1,
             calleeRun: 2,
-            entries: [.init(job: job, contents: [content])],
+            entries: [.init(job: job, contents: Array(repeating: content, count: job.count))],
             primaries: ["one": 3],
             peerState: state,
             questions: [.init(queue: "q", key: 7)],
-            form: .second
+            form: form
         )
         let reply = JobSyncReply(
             run: 2,
             answers: [.stored(1), .lacking(1), .newer(ofSettings)],
             peerState: state,
             knowledge: [.init(settings: stored, jobsOfKey: 6)],
-            form: .second
+            form: form
         )
         #expect(JobSyncCall.read(call.bytes) == call && JobSyncReply.read(reply.bytes) == reply)
         try Released.expectKept(
-            "methods/job-sync.txt",
+            record("job-sync", form),
             in: [
                 "call: \(call.bytes.escaped)", "reply: \(reply.bytes.escaped)",
                 "id of the settings: \(id.jobText)",
