@@ -8,6 +8,7 @@ import json
 import shutil
 import signal
 import subprocess
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -96,6 +97,8 @@ class Draw:
         """The doctor's answer in the words of `pingsim doctor --judge`."""
         assert self.asking and self.asking.wait() in (0, 1, 2), "the doctor has failed"
         body = json.loads((self.folder / "doctor.json").read_text())
+        if body["verdict"] == "unknown":
+            print(f"{self.folder}: not known:", *body["unchecked"], file=sys.stderr)
         command = self.pingctl("members", "-o", "name")
         names = subprocess.run(command, capture_output=True, text=True)
         known = [name[1:] for name in names.stdout.split()] or [str(self.asker)]
