@@ -5,8 +5,8 @@ Refuses a version with -dev, and a changelog that has no date for it. Records wh
 promises in Tests/Released, and commits that. Then it runs the checks for which CI has no time, and
 builds the archives, the packages and the image into .build/release-VERSION.
 
-That takes about three hours on two cores, and needs root. A step that has passed runs again only if
-one of its inputs has changed, so the same command goes on after an interruption or a mend.
+That takes three hours or more on two cores, and needs root. A step that has passed runs again only
+if one of its inputs has changed, so the same command goes on after an interruption or a mend.
 """
 
 import argparse
