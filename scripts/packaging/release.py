@@ -51,8 +51,9 @@ STEPS = [
     Step("service", "scripts/packaging/trial-systemd", PACKAGES),
     Step("library", "scripts/packaging/trial-library", PACKAGES),
     Step("earlier", 'mkdir -p "$work/earlier" && git archive "$earlier_commit" | '
-         'tar -x -C "$work/earlier" && source scripts/parts/build.bash && cd "$work/earlier" && '
-         "quick_build --product pingd", ("Tests/Released/commits.txt",)),
+         'tar -x -C "$work/earlier" && cd "$work/earlier" && unset PINGD_SCRATCH && '
+         'source "$OLDPWD/scripts/parts/build.bash" && release_build --product pingd',
+         ("Tests/Released/commits.txt",)),
     Step("upgrade", 'scripts/soak --stack --upgrade-from "$earlier"', CAMPAIGNS),
     Step("certificates", 'scripts/soak --certificates --upgrade-from "$earlier"', CAMPAIGNS),
     Step("listeners", 'scripts/soak --restarts --upgrade-from "$earlier"', CAMPAIGNS),
@@ -114,7 +115,7 @@ class Release:
         self.environment = os.environ | {
             "output": str(self.output), "work": str(self.work),
             "earlier_commit": commit_of(earlier),
-            "earlier": str(self.work / "earlier/.build-quick/debug/pingd"),
+            "earlier": str(self.work / "earlier/.build-package/release/pingd"),
             "bases": "--own-bases" if has_own_bases else "", "PINGD_REQUIRE_PEERS": "1"}
 
     def fingerprint(self, step: Step) -> str:
