@@ -58,6 +58,19 @@ import Testing
         #expect(judged(after: 90_000).findings[0].advice.contains("purge") == (workers == 0))
     }
 
+    @Test(arguments: [("a", []), ("b", ["queue-without-worker"])])
+    func `a first holder that has just started cannot tell that there is no worker`(
+        started: String,
+        codes: [String]
+    ) {
+        let assessment = assess { queue, facts in
+            (queue.oldestSeconds, queue.workers) = (120, 0)
+            facts.newHolders = [started]
+        }
+        #expect(assessment.findings.map(\.code) == codes)
+        #expect(assessment.verdict != .well)
+    }
+
     @Test func `without the first holder's answer, the workers are not known`() {
         let assessment = assess { queue, facts in
             (queue.oldestSeconds, queue.workers, queue.limitBytes) = (600, 0, nil)

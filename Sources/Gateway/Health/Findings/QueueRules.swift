@@ -83,7 +83,9 @@ struct QueueRules {
     }
 
     private var withoutWorker: [FindingBody] {
-        firstFindings(of: waiting(for: Self.workerTime, hasWorkers: false)) { queue in
+        let queues: [QueueBody] = waiting(for: Self.workerTime, hasWorkers: false)
+            .filter { facts.newHolders.isDisjoint(with: $0.holders.prefix(1)) }
+        return firstFindings(of: queues) { queue in
             FindingBody(
                 .queueWithoutWorker,
                 about: queue.name,

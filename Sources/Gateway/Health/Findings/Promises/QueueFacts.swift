@@ -11,6 +11,8 @@ package struct QueueFacts: Sendable {
     package static let restartTime: Duration = .seconds(60)
     /// The same, with time for making the copies.
     package static let repairTime: Duration = restartTime + .seconds(30)
+    /// How long workers may take to reach a holder that has started.
+    package static let arrivalTime: Duration = .seconds(5)
     /// How long a due job may lie while none runs: a worker needs a moment between two leases.
     private static let handOutSeconds: Int = 2
 
@@ -18,6 +20,8 @@ package struct QueueFacts: Sendable {
     package var queues: [QueueBody] = []
     /// The members that hold queues.
     package var holding: [String] = []
+    /// The first holders that have come within `arrivalTime`, and may not know their workers yet.
+    package var newHolders: Set<String> = []
     /// The living members that would hold queues, but are drained.
     package var drained: [String] = []
     /// The living members that were asked for their jobs in vain.
