@@ -58,14 +58,11 @@ import Testing
         #expect(judged(after: 90_000).findings[0].advice.contains("purge") == (workers == 0))
     }
 
-    @Test(arguments: [("a", []), ("b", ["queue-without-worker"])])
-    func `a first holder that has just started cannot tell that there is no worker`(
-        started: String,
-        codes: [String]
-    ) {
+    @Test(arguments: [("orders", []), ("mails", ["queue-without-worker"])])
+    func `a new first holder cannot tell that there is no worker`(moved: String, codes: [String]) {
         let assessment = assess { queue, facts in
             (queue.oldestSeconds, queue.workers) = (120, 0)
-            facts.newHolders = [started]
+            facts.moved = [moved]
         }
         #expect(assessment.findings.map(\.code) == codes)
         #expect(assessment.verdict != .well)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import JobQueue
 import Journal
 import Logging
 import Synchronization
@@ -72,6 +73,33 @@ import Testing
         restarted.hear(.changed(.left(Member("web", .left, meta: meta)), isSelf: false))
         #expect(absent(by: restarted) == [])
         await journal.close()
+    }
+
+    @Test(arguments: [
+        JobTag(.holding, run: 2), JobTag(.stopped, run: 1), JobTag(.draining, run: 1),
+    ])
+    func `a holder's restart, stop or drain moves the queues of which it was the first`(tag: JobTag)
+        throws
+    {
+        func holder(_ name: String, _ tag: JobTag) -> Member {
+            let tags = NodeAdvertisement.metadata(tags: [], nil, jobs: tag)
+            return Member(name, meta: String(decoding: tags, as: UTF8.self))
+        }
+        let source = Source()
+        source.members.update { $0 = ["a", "b", "c"].map { holder($0, JobTag(.holding, run: 1)) } }
+        let roster = Roster(source, history: MemberHistory())
+        let directory = HolderDirectory(roster, ownRun: nil)
+        let before = try #require(directory.view)
+        let queues = (1...30).map { "q\($0)" }
+        let own = Set(queues).filter { before.members.holders(of: $0).first == "a" }
+        try #require(1..<30 ~= own.count)
+
+        let time = ContinuousClock.now
+        source.members.update { $0 = [holder("a", tag)] + $0.dropFirst() + [Member("db")] }
+        roster.nodeHasPublished()
+        let after = try #require(directory.view)
+        #expect(after.moved(among: queues, after: time) == own)
+        #expect(after.moved(among: queues, after: .now).isEmpty)
     }
 
     @Test func `a cluster forms while members keep coming, and not when one node restarts`() {

@@ -74,18 +74,14 @@ struct QueueRules {
     /// The queues whose first job has waited for that long or for `maxWait`, the longest first.
     private func waiting(for seconds: Int, hasWorkers: Bool) -> [QueueBody] {
         facts.queues.filter { queue in
-            // After a takeover, the new holder knows a lease before it knows the worker.
-            queue.limitBytes != nil && !queue.isPaused
+            facts.hasWorkers(queue) == hasWorkers && !queue.isPaused
                 && queue.oldestSeconds ?? 0 >= queue.maxWaitSeconds ?? seconds
-                && (queue.workers > 0 || queue.running > 0) == hasWorkers
         }
         .sorted { $0.oldestSeconds ?? 0 > $1.oldestSeconds ?? 0 }
     }
 
     private var withoutWorker: [FindingBody] {
-        let queues: [QueueBody] = waiting(for: Self.workerTime, hasWorkers: false)
-            .filter { facts.newHolders.isDisjoint(with: $0.holders.prefix(1)) }
-        return firstFindings(of: queues) { queue in
+        firstFindings(of: waiting(for: Self.workerTime, hasWorkers: false)) { queue in
             FindingBody(
                 .queueWithoutWorker,
                 about: queue.name,

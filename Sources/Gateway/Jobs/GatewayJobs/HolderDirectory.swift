@@ -16,6 +16,8 @@ final class HolderDirectory: Sendable {
         var otherHolders: Int = 0
         /// The members that are away and may have jobs, and when this node has first seen that.
         var absentSince: [String: ContinuousClock.Instant] = [:]
+        /// When this node has first seen each member in its present run and state.
+        var changedAt: [String: ContinuousClock.Instant] = [:]
         /// The members with a disk in any state, except those that have left without jobs.
         var disks: Int = 0
 
@@ -24,6 +26,16 @@ final class HolderDirectory: Sendable {
         /// The members that can be asked for their jobs, sorted.
         var present: [String] {
             members.members.filter { $0.value.holderState != .away }.keys.sorted()
+        }
+
+        /// The queues whose first holder has come after `time`, or has taken another one's place.
+        func moved(among queues: [String], after time: ContinuousClock.Instant) -> Set<String> {
+            let changed: [String] = changedAt.filter { $0.value > time }.map(\.key)
+            guard !changed.isEmpty else { return [] }
+            return Set(queues).filter { queue in
+                let rivals: [String] = changed + members.servers(of: queue).prefix(1)
+                return QueueMembers.owners(1, of: queue, among: rivals).allSatisfy(changed.contains)
+            }
         }
     }
 
@@ -106,6 +118,12 @@ final class HolderDirectory: Sendable {
             if tag.holderState == .stopped || roster.hasDied(member) {
                 state.view.absentSince[member.name] = former.absentSince[member.name] ?? .now
             }
+        }
+        for (name, member) in members {
+            let before: QueueMember? = former.members.members[name]
+            let isSame: Bool =
+                before?.run == member.run && before?.holderState == member.holderState
+            state.view.changedAt[name] = isSame ? former.changedAt[name] : .now
         }
         state.view.members.update(members, at: .origin)
         state.view.otherHolders = state.view.members.holding.count { $0 != roster.localName }

@@ -11,6 +11,8 @@ import Synchronization
 package struct QueueReport: Sendable {
     /// The sums over the members that have answered.
     package let queues: [QueueBody]
+    /// Those whose first holder is so new that their workers may not have reached it.
+    package let moved: Set<String>
     /// The members that were asked and have not answered; this node may be one of them.
     package let silent: [String]
     /// The members that hold queues.
@@ -53,6 +55,8 @@ package final class QueueWatch: Sendable {
     private static let timeout: Duration = .seconds(1)
     /// How long the holders' replies are used again.
     private static let cacheTime: Duration = .seconds(2)
+    /// How long workers may take to reach a new first holder, which knows them only by their calls.
+    private static let arrivalTime: Duration = .seconds(5)
 
     /// How long `status` waits for the members' counts, and how many it asks.
     private static let censusTimeout: Duration = .seconds(2)
@@ -175,6 +179,7 @@ package final class QueueWatch: Sendable {
         let roster = client.access.roster.soFar.snapshot
         return QueueReport(
             queues: queues.filter { names?.contains($0.name) ?? true },
+            moved: view.moved(among: queues.map(\.name), after: start - Self.arrivalTime),
             silent: asked.filter { !answered.contains($0) },
             holding: view.members.holding,
             draining: view.members.draining,

@@ -11,8 +11,6 @@ package struct QueueFacts: Sendable {
     package static let restartTime: Duration = .seconds(60)
     /// The same, with time for making the copies.
     package static let repairTime: Duration = restartTime + .seconds(30)
-    /// How long workers may take to reach a holder that has started.
-    package static let arrivalTime: Duration = .seconds(5)
     /// How long a due job may lie while none runs: a worker needs a moment between two leases.
     private static let handOutSeconds: Int = 2
 
@@ -20,8 +18,8 @@ package struct QueueFacts: Sendable {
     package var queues: [QueueBody] = []
     /// The members that hold queues.
     package var holding: [String] = []
-    /// The first holders that have come within `arrivalTime`, and may not know their workers yet.
-    package var newHolders: Set<String> = []
+    /// The queues whose first holder is so new that their workers may not have reached it.
+    package var moved: Set<String> = []
     /// The living members that would hold queues, but are drained.
     package var drained: [String] = []
     /// The living members that were asked for their jobs in vain.
@@ -46,6 +44,14 @@ package struct QueueFacts: Sendable {
             all.append(PromiseCheck(.queue, queue.name, observation, seen).depending(on: members))
         }
         return all.map { $0.aged(age) }
+    }
+
+    /// `nil` if that is not known.
+    func hasWorkers(_ queue: QueueBody) -> Bool? {
+        guard queue.limitBytes != nil else { return nil }
+        // After a takeover, the new holder knows a lease before it knows the worker.
+        if queue.workers > 0 || queue.running > 0 { return true }
+        return moved.contains(queue.name) ? nil : false
     }
 
     private var uncounted: [PromiseCheck] {

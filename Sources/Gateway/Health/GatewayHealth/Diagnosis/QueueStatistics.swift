@@ -18,9 +18,7 @@ extension QueueReport {
         var facts = QueueFacts()
         facts.queues = queues
         facts.holding = holding
-        facts.newHolders = Set(queues.compactMap(\.holders.first)).filter { name in
-            roster.member(named: name).map { .zero..<QueueFacts.arrivalTime ~= age(of: $0) } == true
-        }
+        facts.moved = moved
         facts.absent = absent
         facts.hasOneDisk = disks == 1
         facts.age = .now - start
