@@ -123,6 +123,8 @@ class ReleasedStop:
     # When the successor was ready, and when each other member had heard of the successor.
     ends: dict[str, float]
     has_database: bool = False
+    # Whether no other host runs the release.
+    is_last: bool = False
 
     def excuses(self, host: str, target: str, begin: float, end: float) -> bool:
         """Whether the stop may have failed what a client of `host` wanted of `target`."""
@@ -133,9 +135,13 @@ class ReleasedStop:
         return self.excuses(host, target, time - ATTEMPT_SECONDS, time)
 
     def excuses_warning(self, text: str, time: float) -> bool:
-        """The release confirms no message while it stops, and a released sender backs off."""
+        end = max(self.ends.values())
+        # Up to 0.6.0, a node gives workers no time to reach a new holder, and others repeat it.
+        if text.startswith("queue-without-worker: "):
+            return not self.is_last and self.begin < time < end + TRUTH_SECONDS
+        # The release confirms no message while it stops, and a released sender backs off.
         return (text.startswith("outbox-blocked: ") and f" for {self.host}, " in text
-                and self.begin < time < max(self.ends.values()) + SILENCE_SECONDS)
+                and self.begin < time < end + SILENCE_SECONDS)
 
 
 @dataclass

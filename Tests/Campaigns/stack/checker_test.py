@@ -146,7 +146,7 @@ class RestartTests(unittest.TestCase):
                                 released_stops=[replace(self.STOP, has_database=has_database)])
             self.assertEqual(any(unexcused_failures(seen)), is_wrong, (host, time, has_database))
 
-    def test_a_release_that_stops_excuses_only_a_warning_about_messages_for_it(self) -> None:
+    def test_a_release_that_stops_excuses_a_warning_about_messages_for_it(self) -> None:
         blocked = "outbox-blocked: b keeps 7 durable messages for {}, because"
         for text, time, is_wrong in [
             (blocked.format("a"), 107, False), (blocked.format("a"), 120, True),
@@ -155,6 +155,14 @@ class RestartTests(unittest.TestCase):
             seen = Observations(statuses=[Examination("b", time, time, False, [text])],
                                 quiet_times=[("upgrade", 90, 130)], released_stops=[self.STOP])
             self.assertEqual(any(false_statuses(seen)), is_wrong, (text, time))
+
+    def test_a_missing_worker_is_excused_only_while_a_release_can_have_said_so(self) -> None:
+        text = "queue-without-worker: The queue q has no worker"
+        for time, is_last, is_wrong in [(107, False, False), (112, False, True), (107, True, True)]:
+            seen = Observations(statuses=[Examination("b", time, time, False, [text])],
+                                quiet_times=[("upgrade", 90, 130)],
+                                released_stops=[replace(self.STOP, is_last=is_last)])
+            self.assertEqual(any(false_statuses(seen)), is_wrong, (time, is_last))
 
 
 class JudgeTests(unittest.TestCase):
