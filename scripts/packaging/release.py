@@ -53,7 +53,7 @@ STEPS = [
     Step("earlier", 'mkdir -p "$work/earlier" && git archive "$earlier_commit" | '
          'tar -x -C "$work/earlier" && cd "$work/earlier" && unset PINGD_SCRATCH && '
          'source "$OLDPWD/scripts/parts/build.bash" && release_build --product pingd',
-         ("Tests/Released/commits.txt",)),
+         ("Tests/Released/commits.txt", "scripts/parts/build.bash")),
     Step("upgrade", 'scripts/soak --stack --upgrade-from "$earlier"', CAMPAIGNS),
     Step("certificates", 'scripts/soak --certificates --upgrade-from "$earlier"', CAMPAIGNS),
     Step("listeners", 'scripts/soak --restarts --upgrade-from "$earlier"', CAMPAIGNS),
