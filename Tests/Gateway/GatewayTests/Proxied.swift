@@ -118,11 +118,16 @@ struct Proxied {
     /// Waits until no call is under way.
     func settled(sourceLocation: SourceLocation = #_sourceLocation) async throws {
         try await eventually("calls to end") { try await callsUnderWay() == 0 }
+        var ends: [String] = []
         for station in stations {
             let counters = try #require(await station.node.report()).counters
-            let ended = counters.filter { $0.name.hasPrefix("lane-ended-") }
-            #expect(ended == [], sourceLocation: sourceLocation)
+            ends += counters.map(\.name).filter { $0.hasPrefix("lane-ended-") }
         }
+        // A lane dials again if its peer is busy for two seconds, and then drops one connection.
+        if ends.contains("lane-ended-closed-superseded") {
+            ends.removeAll { ["-superseded", "-crossed", "-lost"].contains(where: $0.hasSuffix) }
+        }
+        #expect(ends == [], sourceLocation: sourceLocation)
         guard let calls else { return }
         #expect(calls.violations.withLock { $0 } == [], sourceLocation: sourceLocation)
     }
