@@ -19,6 +19,7 @@ import subprocess
 import sys
 import textwrap
 import time
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NoReturn
@@ -45,6 +46,20 @@ class Step:
     inputs: tuple[str, ...] = (".",)
 
 
+def sanitizer_steps(name: str, kind: str) -> Iterator[Step]:
+    """Divides an hour of tests by their folders, so that a mended test outdates only its part."""
+    parts: dict[str, list[Path]] = {"Gateway": [], "Gossip": [], "Programs": [], "Rest": []}
+    targets = sorted(Path("Tests").glob("*/*Tests"))
+    for target in targets:
+        parts.get(target.parent.name, parts["Rest"]).append(target)
+    for part, own in parts.items():
+        pattern = "|".join(target.name for target in own)
+        others = (f":(exclude){target}" for target in targets if target not in own)
+        yield Step(f"{name}-{part.lower()}",
+                   rf"scripts/test --sanitize {kind} --filter '^({pattern})\.'",
+                   (*SANITIZED, *others))
+
+
 RECORD = Step("record", "PINGD_RECORD_RELEASE=1 scripts/test --filter Released", TESTS)
 STEPS = [
     Step("packages", "scripts/packaging/trial", PACKAGES),
@@ -61,8 +76,8 @@ STEPS = [
     Step("api", "scripts/soak --api", (*CAMPAIGNS, "Tests/Released")),
     Step("stack", "scripts/soak --stack --minutes 30", CAMPAIGNS),
     Step("swift-test", "swift test", TESTS),
-    Step("threads", "scripts/test --sanitize thread", SANITIZED),
-    Step("addresses", "scripts/test --sanitize address", SANITIZED),
+    *sanitizer_steps("threads", "thread"),
+    *sanitizer_steps("addresses", "address"),
     # The compiler does not always make the same code, so a difference is told, and no failure.
     Step("twice", 'scripts/packaging/archives --output "$work/twice" --twice || (($? == 3))',
          PACKAGES),
@@ -173,7 +188,8 @@ class Parser(argparse.ArgumentParser):
 
 def main() -> None:
     steps = [RECORD, *STEPS]
-    names = textwrap.fill("The steps: " + ", ".join(step.name for step in steps) + ".", 100)
+    names = textwrap.fill("The steps: " + ", ".join(step.name for step in steps) + ".", 100,
+                          break_on_hyphens=False)
     parser = Parser(prog="scripts/release", description=f"{__doc__}\n{names}", allow_abbrev=False,
                     formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--own-bases", action="store_true",
@@ -187,7 +203,7 @@ def main() -> None:
     release = Release(options.own_bases)
     if options.list:
         for step in steps:
-            print(f"{step.name:14}{'passed' if release.has_passed(step) else 'to do'}")
+            print(f"{step.name:20}{'passed' if release.has_passed(step) else 'to do'}")
         return
     if os.geteuid() != 0:
         refuse("only root can try the packages; use sudo", 77)
