@@ -327,7 +327,7 @@ def stop_shop(trial: Trial, host: Host) -> None:
 
 def stop_holders(trial: Trial, host: Host) -> None:
     """Stops two workers' nodes at once that have both copies of some jobs."""
-    partners = [one for one in trial.truth.partners(host) if one in trial.stack.workers]
+    partners = trial.truth.partners(host, among=trial.stack.workers)
     stop_for_a_while(trial, [host, trial.chance.choice(partners)], "pingd")
 
 

@@ -147,7 +147,7 @@ def during_join(illness: Illness, trial: Trial, host: Host) -> None:
 
 def during_drain(illness: Illness, trial: Trial, host: Host) -> None:
     """The drained host shares jobs with the ill one. Its drain may stay incomplete."""
-    drained = trial.chance.choice(trial.truth.partners(host))
+    drained = trial.chance.choice(trial.truth.partners(host, among=trial.stack.hosts.values()))
     with illness(trial, host):
         end = time.monotonic() + ILLNESS_SECONDS
         drained.attempt(f"pingctl queues drain --timeout {ILLNESS_SECONDS - 5}s")

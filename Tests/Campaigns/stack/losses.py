@@ -76,7 +76,8 @@ def wipe_after_each_well(trial: Trial, host: Host) -> None:
     The operator sets the first host up again only if all does not get well without it.
     """
     witness = trial.stack.hosts[DATABASE]
-    partner = trial.chance.choice([one for one in trial.truth.partners(host) if one is not witness])
+    others = [one for one in trial.stack.hosts.values() if one is not witness]
+    partner = trial.chance.choice(trial.truth.partners(host, among=others))
 
     def restore(wiped: Host, outage: Outage) -> None:
         set_up_again(trial, wiped, witness, outage)

@@ -9,7 +9,7 @@ import contextlib
 import threading
 import time
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 
 from lab.waiting import Broken
@@ -108,11 +108,18 @@ class Truth:
         hosts = self.disks.hosts_by_item()
         return {item: hosts.get(item, set()) for item in sorted(self.kept)}
 
-    def partners(self, host: Host) -> list[Host]:
-        """The hosts that have the other copies of this host's jobs."""
+    def partners(self, host: Host, among: Iterable[Host]) -> list[Host]:
+        """Those that have the other copies of this host's jobs.
+
+        Earlier faults may have moved all of these copies elsewhere. Then any other host will do.
+        """
         names = {name for hosts in self.kept_copies().values() if host.name in hosts
                  for name in hosts}
-        return [self.stack.hosts[name] for name in sorted(names - {host.name})]
+        others = sorted((one for one in among if one is not host), key=lambda one: one.name)
+        if sharing := [one for one in others if one.name in names]:
+            return sharing
+        print(f"    {host.name} shares kept jobs only with {sorted(names - {host.name})}")
+        return others
 
     def expect_kept_jobs(self) -> None:
         # The disks are read one after the other, so one reading can miss a job that moves.
