@@ -38,6 +38,33 @@ import Testing
         #expect(cluster.count()?.waiting == 0)
     }
 
+    @Test(arguments: [true, false])
+    func `a holder that was missed awaits a frozen one, unless it has just started`(isNew: Bool) {
+        let cluster = Holders(3)
+        cluster.add(cluster.jobs(1))
+        if !isNew { cluster.pass(step * 2) }
+        cluster.frozen = [cluster.ranked[1]]
+        cluster.add(cluster.jobs(1))
+        cluster.pass(step)
+        cluster.step(cluster.ranked[0], .missed)
+        #expect(cluster.work().count == (isNew ? 2 : 0))
+    }
+
+    @Test(arguments: [true, false])
+    func `the end of a silence is no return if the member has just started`(isNew: Bool) {
+        let cluster = Holders(3)
+        let third = cluster.ranked[2]
+        cluster.add(cluster.jobs(1))
+        cluster.pass(step * 2)
+        cluster.frozen = [cluster.ranked[1]]
+        cluster.silent = [third]
+        cluster.add(cluster.jobs(1))
+        if isNew { cluster.start(third) }
+        cluster.pass(step)
+        cluster.step(cluster.ranked[0], .sighting(of: third))
+        #expect(cluster.work().count == (isNew ? 2 : 0))
+    }
+
     @Test func `a worker at the second holder is sent back while the first is well`() {
         let cluster = Holders(2)
         cluster.add(cluster.jobs(1))

@@ -73,7 +73,7 @@ final class JobDriver: Sendable {
         }
         // The watchdog has the answer; a read would also wait while the holder is only busy.
         if case .probe(let wasSilent) = request.action {
-            if wasSilent { post(.returned) }
+            if wasSilent { post(.missed) }
             return .outcomes([])
         }
         guard !request.isReading else {

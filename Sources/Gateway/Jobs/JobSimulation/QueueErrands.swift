@@ -130,7 +130,7 @@ struct QueueErrands {
             }
             cluster.cancel(ticket, at: index)
         case .probe(let entrance, let number, let wasSilent):
-            if wasSilent { cluster.post(.returned, to: index) }
+            if wasSilent { cluster.post(.missed, to: index) }
             // The probe of a member of 0.5.0 waits for its disk.
             let node: QueueNode.Sickness = cluster.nodes[index].sickness
             guard !node.isMute || node.hangsUntil <= cluster.now else { return }

@@ -61,6 +61,7 @@ package struct JobExchange: Sendable {
     ) {
         replica = Replica(name: name, run: run)
         replica.members.update(members, at: now)
+        replica.returns.noteStart(of: name, at: now)
         sweep = JobSweep(at: now)
         scrub = JobScrub(at: now)
         changedAt = now
@@ -84,12 +85,7 @@ package struct JobExchange: Sendable {
     package mutating func setMembers(_ present: [String: QueueMember], at now: Instant) -> Bool {
         let former: [String: QueueMember] = members.members
         guard replica.members.update(present, at: now) else { return false }
-        for (member, known) in former where known.holderState == .away {
-            guard let back = present[member], back.holderState != .away else { continue }
-            // A new run may have begun long ago, behind a link that was cut.
-            replica.returns.noteMissed(member, at: now)
-            if back.run == known.run { replica.returns.sight(member, at: now) }
-        }
+        replica.returns.follow(from: former, to: present, at: now)
         changedAt = now
         inquiries.doubt()
         beginSweep(at: now)
@@ -104,6 +100,11 @@ package struct JobExchange: Sendable {
 
     /// Notes that this member may have been passed over, or may take others for silent.
     mutating func noteReturn(at now: Instant) { replica.returns.awaitAll(at: now) }
+
+    /// Notes that another member has missed this one, which is no news after a start.
+    mutating func noteMissed(at now: Instant) {
+        if !replica.returns.isStarting(name, at: now) { noteReturn(at: now) }
+    }
 
     /// Whether every member that answers has all changes; a node that stops waits for that.
     package func isFlushed(_ tally: JobTally) -> Bool {
@@ -376,7 +377,7 @@ package struct JobExchange: Sendable {
     ) {
         // A member in a new run was really gone.
         if members.members[member]?.run == run { sight(member, at: now) }
-        if peerState.wasMissed { replica.returns.awaitAll(at: now) }
+        if peerState.wasMissed { noteMissed(at: now) }
         replica.members.hear(primaries)
         replica.members.hear([member: run])
         if replica.returns.hear(peerState.absences, from: member, in: run) {

@@ -8,6 +8,8 @@ import Determinism
 struct Returns: Sendable {
     /// How long a member that seems to be back waits for the replicas that it has lost sight of.
     private static let wait: Duration = QueueBudget.step + QueueBudget.probePause * 1.5
+    /// How long a start explains a silence: a node refuses calls until it knows all members.
+    private static let startTime: Duration = QueueBudget.step * 2
 
     /// The primaries that have not yet heard all that was done with their jobs here.
     private var overruled: Set<String> = []
@@ -18,6 +20,8 @@ struct Returns: Sendable {
     private var sighted: Set<String> = []
     /// When each member that seemed gone has last shown that it lives.
     private var missedUntil: [String: Instant] = [:]
+    /// When each member's run has become known here, also this member's own.
+    private var startedAt: [String: Instant] = [:]
     /// The members whose call or reply has come since the start of the wait.
     private var heard: Set<String> = []
     private var waitStart: Instant?
@@ -43,13 +47,35 @@ struct Returns: Sendable {
         return absences > former ?? .max
     }
 
+    /// Notes the members that have started or are back, as gossip says.
+    mutating func follow(
+        from former: [String: QueueMember],
+        to present: [String: QueueMember],
+        at now: Instant
+    ) {
+        startedAt = startedAt.filter { now - $1 < Self.startTime }
+        for (name, member) in present {
+            let isNewRun: Bool = member.run != former[name]?.run
+            if isNewRun { noteStart(of: name, at: now) }
+            guard former[name]?.holderState == .away, member.holderState != .away else { continue }
+            // A new run may have begun long ago, behind a link that was cut.
+            if isNewRun { noteMissed(name, at: now) } else { sight(name, at: now) }
+        }
+    }
+
     /// Notes a sign of a member that seemed gone; it may have been this one that was cut off.
     mutating func sight(_ member: String, at now: Instant) {
         noteMissed(member, at: now)
-        if sighted.insert(member).inserted { awaitAll(at: now) }
+        if !isStarting(member, at: now), sighted.insert(member).inserted { awaitAll(at: now) }
     }
 
-    mutating func noteMissed(_ member: String, at now: Instant) {
+    mutating func noteStart(of member: String, at now: Instant) { startedAt[member] = now }
+
+    func isStarting(_ member: String, at now: Instant) -> Bool {
+        startedAt[member].map { now - $0 < Self.startTime } == true
+    }
+
+    private mutating func noteMissed(_ member: String, at now: Instant) {
         missedUntil = missedUntil.filter { now - $1 <= QueueBudget.step }
         missedUntil[member] = now
     }

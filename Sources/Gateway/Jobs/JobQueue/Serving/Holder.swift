@@ -26,7 +26,9 @@ package struct Holder: Sendable {
         case reply(JobSyncReply?, from: String)
         /// A member has asked for jobs.
         case sighting(of: String)
-        /// This member may have been silent: a client's node says so, or a commit has taken long.
+        /// A client's node has taken this member for silent.
+        case missed
+        /// This member has been silent, because a commit has taken long.
         case returned
         /// Leases that have reached no worker.
         case undelivered([LeaseToken])
@@ -139,6 +141,7 @@ package struct Holder: Sendable {
                 workers.wakeAll()
             }
         case .sighting(let member): exchange.sight(member, at: now)
+        case .missed: exchange.noteMissed(at: now)
         case .returned: exchange.noteReturn(at: now)
         case .undelivered(let tokens): undelivered += tokens
         case .stop(let refusesAll):
