@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import Foundation
 import GatewayAPI
 import JSONText
+import Messaging
 import Synchronization
 import TestSupport
 import Testing
 
+@testable import Gateway
 @testable import GatewayCluster
 @testable import GatewayRequests
 @testable import Memberlist
@@ -41,6 +44,23 @@ import Testing
     }
 
     private static let http = #""pingd":{"v":1,"http":"10.0.0.1:80"}"#
+
+    @Test func `an announcement that the next change replaces still arrives before the leave`()
+        async throws
+    {
+        let peer = try await Station.start("peer")
+        let leaver = try await Station.start("leaver", join: [peer.node.boundAddress])
+        var listed: Member? { peer.node.snapshot.member(named: "leaver") }
+        try await eventually { () async in leaver.node.readiness.hasJoined && listed != nil }
+        let editor = try #require(leaver.gateway.core.node?.metadata)
+        async let announcement: Void = editor.announce(.stop, within: .waitLimit)
+        try await eventually { () async in editor.present[.ending] != nil }
+        try editor.change(timeout: .waitLimit, { $0 }, completion: { _, _ in })
+        await announcement
+        try await leaver.node.leave()
+        try await eventually { () async in listed?.state == .left }
+        #expect(MemberEnding(announcedIn: listed?.metadata ?? []) == .stop)
+    }
 
     @Test func `the tags are shown without what the node says of itself`() async throws {
         try await run("{\"zone\":\"1a\",\(Self.http)}") { served in

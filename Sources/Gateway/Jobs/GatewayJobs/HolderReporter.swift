@@ -72,7 +72,7 @@ final class HolderReporter: Sendable {
             logger.info("jobs can be stored again")
         }
         // A node that has left refuses the change, and needs none.
-        _ = try? tag.change { state in
+        try? tag.change { state in
             state.run = run
             state.failing = trouble.map {
                 $0 == .full || $0 == .fails && !hasJobs ? .draining : .stopped

@@ -181,7 +181,7 @@ package final class JobQueues: NodeFeature {
         guard holderState == .stopped || !isRetiring.load(ordering: .acquiring) else {
             throw .leaving
         }
-        try await tag?.change { $0.wanted = holderState }.next()
+        try await tag?.announce(holderState)
     }
 
     // MARK: Ending

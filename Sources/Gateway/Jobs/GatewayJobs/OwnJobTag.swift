@@ -30,10 +30,13 @@ final class OwnJobTag: Sendable {
     /// Whether the node should hold queues, and cannot tell the other members.
     var lacksRoom: Bool { wanted == .holding && !editor.present.announcesJobs }
 
-    /// Changes the tag at once; the stream ends when the members have been told.
-    @discardableResult
-    func change(_ body: (inout State) -> Void) throws(Problem) -> AsyncStream<Void> {
-        let (end, continuation) = AsyncStream<Void>.makeStream()
+    /// Returns when the members have been told, or after the timeout.
+    func announce(_ wanted: JobTag.HolderState) async throws(Problem) {
+        try change { $0.wanted = wanted }
+        await editor.awaitGossip(within: Self.timeout)
+    }
+
+    func change(_ body: (inout State) -> Void) throws(Problem) {
         // The lock keeps the changes in their order.
         try state.withLock { state throws(Problem) in
             body(&state)
@@ -47,9 +50,7 @@ final class OwnJobTag: Sendable {
                 next[.jobs] = tag.value
                 return next
             } completion: { _, _ in
-                continuation.finish()
             }
         }
-        return end
     }
 }

@@ -9,6 +9,7 @@ import JSONText
 package import Logging
 package import Memberlist
 package import Messaging
+import Reactor
 import Synchronization
 
 /// `GET`, `PUT` and `PATCH /meta`: this node's tags, gossiped to all.
@@ -113,6 +114,8 @@ package final class MetadataEditor: Sendable {
     private let access: NodeAccess
     /// `nil` until the first use: the editor is made before the node has announced itself.
     private let metadata = Mutex<OwnMetadata?>(nil)
+    /// The changes that are being gossiped, and how the last wait for one has ended.
+    private let gossip = Mutex<(changes: Int, hasTimedOut: Bool)>((0, false))
     /// The node's first metadata may have had no room for it.
     private let jobTag: JobTag?
 
@@ -143,8 +146,11 @@ package final class MetadataEditor: Sendable {
             let previous = present ?? initial
             let next = try change(previous)
             present = next
+            gossip.withLock { $0.changes += 1 }
             // The lock is still held, so that the node gets the changes in their order.
             access.node.updateMetadata(next.bytes, timeout: timeout) { [self] result in
+                let hasTimedOut = if case .failure(.timedOut) = result { true } else { false }
+                defer { gossip.withLock { $0 = ($0.changes - 1, hasTimedOut) } }
                 guard case .failure(let error) = result else { return completion(next, nil) }
                 if case .metadataTooLarge(_, let limit) = error {
                     if shorten(next, to: limit, timeout: timeout, completion) { return }
@@ -183,18 +189,22 @@ package final class MetadataEditor: Sendable {
     /// Returns when the members have been told, or after `timeout`.
     package func announce(_ ending: MemberEnding, within timeout: Duration) async {
         guard present[.ending] != MemberEnding.leave.rawValue else { return }
-        let (told, continuation) = AsyncStream<Void>.makeStream()
-        do throws(Problem) {
-            try change(timeout: timeout) { present in
-                var next = present
-                next[.ending] = ending.rawValue
-                return next
-            } completion: { _, _ in
-                continuation.finish()
-            }
-            for await _ in told {}
-        } catch {
-            // A node that is leaving has said it already.
+        // A node that is leaving refuses this, and has said it already.
+        try? change(timeout: timeout) { present in
+            var next = present
+            next[.ending] = ending.rawValue
+            return next
+        } completion: { _, _ in
+        }
+        await awaitGossip(within: timeout)
+    }
+
+    /// Returns when the members have been told the latest metadata, or after `timeout`.
+    ///
+    /// A change also completes when the next one replaces it, and a leave would drop that unsent.
+    package func awaitGossip(within timeout: Duration) async {
+        await (ContinuousClock.now + timeout).wait {
+            gossip.withLock { $0.changes == 0 && !$0.hasTimedOut }
         }
     }
 
