@@ -175,10 +175,11 @@ package final class QueueWatch: Sendable {
         only names: Set<String>? = nil,
         since start: ContinuousClock.Instant = .now
     ) -> QueueReport {
-        let (queues, answered) = QueueCensus.sum(replies, view)
+        let (all, answered) = QueueCensus.sum(replies, view)
+        let queues = all.filter { names?.contains($0.name) ?? true }
         let roster = client.access.roster.soFar.snapshot
         return QueueReport(
-            queues: queues.filter { names?.contains($0.name) ?? true },
+            queues: queues,
             moved: view.moved(among: queues.map(\.name), after: start - Self.arrivalTime),
             silent: asked.filter { !answered.contains($0) },
             holding: view.members.holding,
