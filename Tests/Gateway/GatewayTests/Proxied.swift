@@ -121,10 +121,14 @@ struct Proxied {
         var ends: [String] = []
         for station in stations {
             let counters = try #require(await station.node.report()).counters
-            ends += counters.map(\.name).filter { $0.hasPrefix("lane-ended-") }
+            for counter in counters where counter.name.hasPrefix("lane-ended-") {
+                ends += repeatElement(counter.name, count: Int(counter.value))
+            }
         }
         // A lane dials again if its peer is busy for two seconds, and then drops one connection.
-        if ends.contains("lane-ended-closed-superseded") {
+        let dropped = ends.count { $0.hasSuffix("-superseded") || $0.hasSuffix("-crossed") }
+        let lost = ends.count { $0.hasSuffix("-lost") }
+        if ends.contains("lane-ended-closed-superseded"), lost <= dropped {
             ends.removeAll { ["-superseded", "-crossed", "-lost"].contains(where: $0.hasSuffix) }
         }
         #expect(ends == [], sourceLocation: sourceLocation)
