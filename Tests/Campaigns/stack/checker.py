@@ -123,8 +123,8 @@ class ReleasedStop:
     # When the successor was ready, and when each other member had heard of the successor.
     ends: dict[str, float]
     has_database: bool = False
-    # Whether no other host runs the release.
-    is_last: bool = False
+    # Whether another host runs 0.6.0 or earlier, which gives workers no time to reach a new holder.
+    has_hasty_peer: bool = False
 
     def excuses(self, host: str, target: str, begin: float, end: float) -> bool:
         """Whether the stop may have failed what a client of `host` wanted of `target`."""
@@ -136,9 +136,8 @@ class ReleasedStop:
 
     def excuses_warning(self, text: str, time: float) -> bool:
         end = max(self.ends.values())
-        # Up to 0.6.0, a node gives workers no time to reach a new holder, and others repeat it.
         if text.startswith("queue-without-worker: "):
-            return not self.is_last and self.begin < time < end + TRUTH_SECONDS
+            return self.has_hasty_peer and self.begin < time < end + TRUTH_SECONDS
         # The release confirms no message while it stops, and a released sender backs off.
         return (text.startswith("outbox-blocked: ") and f" for {self.host}, " in text
                 and self.begin < time < end + SILENCE_SECONDS)

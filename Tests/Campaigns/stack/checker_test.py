@@ -158,11 +158,11 @@ class RestartTests(unittest.TestCase):
 
     def test_a_missing_worker_is_excused_only_while_a_release_can_have_said_so(self) -> None:
         text = "queue-without-worker: The queue q has no worker"
-        for time, is_last, is_wrong in [(107, False, False), (112, False, True), (107, True, True)]:
+        for time, is_hasty, is_wrong in [(107, True, False), (112, True, True), (107, False, True)]:
             seen = Observations(statuses=[Examination("b", time, time, False, [text])],
                                 quiet_times=[("upgrade", 90, 130)],
-                                released_stops=[replace(self.STOP, is_last=is_last)])
-            self.assertEqual(any(false_statuses(seen)), is_wrong, (time, is_last))
+                                released_stops=[replace(self.STOP, has_hasty_peer=is_hasty)])
+            self.assertEqual(any(false_statuses(seen)), is_wrong, (time, is_hasty))
 
 
 class JudgeTests(unittest.TestCase):

@@ -45,8 +45,10 @@ def released_stop(trial: Trial, host: Host) -> ReleasedStop:
     for other in trial.stack.hosts.values():
         joins = other.logged(f"member joined .*name={host.name}( |$)") if other is not host else []
         ends[other.name] = max([ready, *[at for at, _ in joins if at > begin][:1]])
+    is_last = len(trial.seen.released_stops) + 1 == len(trial.stack.hosts)
+    is_hasty = trial.stack.packages.release in ("0.5.0", "0.6.0")
     return ReleasedStop(host.name, begin, ends, has_database=host.name == DATABASE,
-                        is_last=len(trial.seen.released_stops) + 1 == len(trial.stack.hosts))
+                        has_hasty_peer=is_hasty and not is_last)
 
 
 class Load:
