@@ -34,8 +34,8 @@ from stack.pulses import Pulses
 from stack.truth import Truth
 from stack.visitors import Entrance, Visitors
 
-# The findings `flapping` and `crash-loop` last for two minutes after the last fault.
-HEALING_SECONDS = 180
+# After a node's second freeze, the finding `self-impaired` lasts for up to four minutes.
+HEALING_SECONDS = 270
 # The longest `for` of the alert rules, and the time until Prometheus has seen the last action.
 PENDING_SECONDS, SCRAPE_SECONDS = 1_800, 30
 SHOWN_VIOLATIONS = 8

@@ -206,7 +206,8 @@ enum NodeRules {
         let isSick: Bool = node.healthScore >= poorHealth && !node.hasSilentMembers
         if isSick { evidence.append("Its health score is \(node.healthScore); 0 is healthy.") }
         guard !evidence.isEmpty else { return [] }
-        let isOver: Bool = !isSick && node.sinceForming.map { $0.pauses <= 1 } == true
+        let wasForming: Bool = node.sinceForming.map { $0.pauses <= 1 } == true
+        let isOver: Bool = !isSick && (wasForming || node.latest?.pauses == 0)
         if refutations > 1 {
             evidence.append("Other members suspected it wrongly \(refutations) times \(time).")
         }
@@ -216,7 +217,8 @@ enum NodeRules {
                 as: isOver ? .note : nil,
                 of: node.name,
                 isOver
-                    ? "\(node.name) answered late while its cluster formed."
+                    ? "\(node.name) answered late"
+                        + (wasForming ? " while its cluster formed." : " more than 2 min ago.")
                     : "\(node.name) answers late, so it may declare living members dead.",
                 advice: "Check the CPU time, the memory and the network of its machine.",
                 evidence: evidence

@@ -186,6 +186,19 @@ import Testing
         }
     }
 
+    @Test(arguments: [(2, 239, "warning"), (2, 240, "note"), (3, 240, "warning")])
+    func `pauses are a note after two minutes without one`(
+        pauses: Int,
+        seconds: Int,
+        severity: String
+    ) {
+        let recent = RecentCounts(start: .origin)
+        recent.add(["pauses": 2], at: .origin + .seconds(120))
+        var node = Figures()
+        node.growth = recent.growth(to: ["pauses": UInt64(pauses)], at: .origin + .seconds(seconds))
+        #expect(node.findings.map(\.severity) == [severity])
+    }
+
     @Test func `pauses and lost packets of a cluster's start are notes, until more come`() {
         let recent = RecentCounts(start: .origin)
         func severities(_ count: UInt64, after seconds: Int, isForming: Bool) -> [String] {
