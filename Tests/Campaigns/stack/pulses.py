@@ -43,7 +43,8 @@ class Pulses:
             self.queues[queue] = self.flow(f"of {queue} ran", second, third)
             for host in second, third:
                 self.repeat(self.work_end, 0.1, self.work, queue, host)
-            for host in own, third:
+            # Two hosts may stop at once, and a queue without a producer would seem to pause.
+            for host in own, second, third:
                 flow = self.flow(f"of {queue} was confirmed at {host.name}", host)
                 self.repeat(self.production_end, BEAT_SECONDS, self.produce, queue, host, flow)
         print("first holders:", *map("=".join, zip(self.queues, NAMES, strict=True)), flush=True)
