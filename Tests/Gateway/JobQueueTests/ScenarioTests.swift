@@ -6,17 +6,17 @@ import Testing
 
 /// Simulated clusters with queues; `scripts/simulate jobs` runs many more seeds.
 @Suite(.scoped) struct ScenarioTests {
-    @Test(.longerWhenAsked)
-    func
-        `no job is lost with one disk, none is repeated without a fault, and all tables end empty`()
-    {
-        let seeds = [UInt64](1...(TestRun.isLong ? 200 : TestRun.isFull ? 24 : 3))
-        let results = seeds.map { QueueScenario.run(seed: $0) }
-        for (seed, result) in zip(seeds, results) {
-            #expect(result.violations == [] && result.jobs > 20, "seed \(seed)")
-        }
-        #expect(results.contains { $0.lostDisks > 0 })
-        #expect(results[0] == QueueScenario.run(seed: seeds[0]), "a seed gives the same run again")
+    @Test(.longerWhenAsked, arguments: 1...(TestRun.isLong ? 200 : TestRun.isFull ? 24 : 3))
+    func `no job is lost with one disk, none is repeated without a fault, and all tables end empty`(
+        seed: Int
+    ) {
+        let result = QueueScenario.run(seed: UInt64(seed))
+        #expect(result.violations == [] && result.jobs > 20)
+    }
+
+    @Test func `a seed that loses a disk gives the same run again`() {
+        let result = QueueScenario.run(seed: 1)
+        #expect(result.lostDisks > 0 && result == QueueScenario.run(seed: 1))
     }
 
     /// An unnoticed return, a slow inquiry, a primary that seems to lack a job, damage that passes.
