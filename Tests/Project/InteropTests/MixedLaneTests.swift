@@ -30,6 +30,8 @@ extension RealPrograms {
             for peer in peers {
                 for node in nodes { try peer.event("join", of: node.name) }
             }
+            // A node that is still joining refuses the dial of a watcher that it does not know yet.
+            let joined = try nodes.map { try $0.counters() }
             for round in 1...3 {
                 try Self.crossMessages(nodes, peers, round: round)
             }
@@ -42,8 +44,12 @@ extension RealPrograms {
             }
             // A node without lanes would refuse a dial as `off`. Dials and answers need not agree
             // in number: of two that cross, one may be under way, or given up before its opening.
-            let refusals = counters.flatMap { $0.filter { $0.key.hasPrefix("lane-refused-") } }
-            #expect(refusals.allSatisfy { $0.key == "lane-refused-crossed" || $0.value == 0 })
+            for (before, after) in zip(joined, counters) {
+                let refusals = after.filter {
+                    $0.key.hasPrefix("lane-refused-") && $0.key != "lane-refused-crossed"
+                }
+                #expect(refusals == before.filter { $0.key == "lane-refused-wrong-name" })
+            }
             #expect(counters[2]["lane-connections-dialled"] == 0)
         }
 
