@@ -300,6 +300,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         tests("pingd", "pingd"),
         tests("pingctl", "pingctl"),
         tests("pingsim", "pingsim"),
+        tests("Declaration", "pingd", "pingctl", "pingsim", argumentParser),
     ],
     "Project": [
         tests(

@@ -2,20 +2,28 @@
 #
 # The two ways in which scripts build; sourced by them, in the root of the project.
 
-# For what is shown and tested. This takes less than half the CPU time of a plain `swift build`,
-# because the compiler reads each module once, all files together.
-whole_modules=(-Xswiftc -wmo -Xswiftc -num-threads -Xswiftc 2
-    -Xswiftc -no-emit-module-separately-wmo -Xswiftc -disable-batch-mode)
-# No information for debuggers, and no index of the system's modules. The folder is not that of
-# `swift build`: SwiftPM builds everything anew when the options differ from the last ones.
-quick=(--scratch-path .build-quick -debug-info-format none -Xswiftc -index-ignore-system-modules
-    "${whole_modules[@]}")
+# For what is shown and tested: not optimised, with every assertion, and without information for
+# debuggers. It is SwiftPM's configuration `release` all the same, for two reasons:
+#
+# - The compiler reads each module once, all files together. That takes less than half the CPU time
+#   of a plain `swift build`.
+# - DEBUG is not defined. With it, ArgumentParser validates all commands at each start of a program,
+#   which is three quarters of that start. `DeclarationTests` do it once instead.
+#
+# The folder is not that of `swift build`: SwiftPM builds everything anew when options differ.
+quick=(--scratch-path .build-quick --configuration release -Xswiftc -Onone -Xswiftc -enable-testing
+    -debug-info-format none -Xswiftc -no-emit-module-separately-wmo)
 
 # build_with OPTION...: swift build, without the remark for each module that it is read whole.
 build_with() {
     swift build "$@" | sed --unbuffered '/^remark: Incremental compilation has been disabled/d'
 }
-quick_build() { build_with "${quick[@]}" "$@"; }
+
+# quick_build OPTION...: leaves the programs in .build-quick/debug, as the pages say.
+quick_build() {
+    build_with "${quick[@]}" "$@" &&
+        ln --symbolic --force --no-dereference release .build-quick/debug
+}
 
 # refuse_warnings FOLDER: fails if that build had a warning about a file of the project.
 #

@@ -15,10 +15,6 @@ final class ServerLoop {
     let readBuffer: UnsafeMutableRawBufferPointer
     /// The buffer into which streams write each piece.
     var content: [UInt8] = []
-    // Checked in debug builds only, as `Session.connection`.
-    #if !DEBUG
-        @exclusivity(unchecked)
-    #endif
     var buffers = ConnectionBuffers()
     /// See `HTTPLimits.arrivingBytes`.
     var arrivingBytes: Int = 0

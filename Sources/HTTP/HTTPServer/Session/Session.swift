@@ -13,11 +13,6 @@ final class Session: ServedConnection, DeadlineHandler {
     let socket: ClientSocket
     /// The loop, which keeps the session until it is closed.
     let server: ServerLoop
-    // Only debug builds check that accesses do not overlap. With `ServerLoop.buffers`, that saves
-    // 750 of the 7,900 instructions of `GET /members`.
-    #if !DEBUG
-        @exclusivity(unchecked)
-    #endif
     var connection: ServerConnection
     /// The number of the current request.
     private(set) var requestNumber: UInt64 = 0
