@@ -386,8 +386,10 @@ addIndirectDependencies(to: sources + benchmarks + testing)
 /// The test targets that `scripts/test --targets` has chosen; nil for all.
 let chosenTests: [String]? = Context.environment["PINGD_TEST_TARGETS"]?.split(separator: ",")
     .map(String.init)
+/// A test target that `scripts/test` leaves out, because its run would skip every test.
+let omittedTests: String? = Context.environment["PINGD_TEST_WITHOUT"]
 let builtForTests: [Target] = testing.filter {
-    !$0.isTest || chosenTests?.contains($0.name) ?? true
+    !$0.isTest || $0.name != omittedTests && chosenTests?.contains($0.name) ?? true
 }
 
 let package = Package(
