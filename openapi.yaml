@@ -760,8 +760,8 @@ paths:
             seconds after a crash or a stop the message waits instead, in case the member restarts.
             `idempotency-key-in-flight`: the request with this key is still in progress.
             `idempotency-key-interrupted`: the node stopped during the request with this key, which
-            is not durable, and may have been carried out. `no-journal`: durable messages need
-            `--data-dir`.
+            is not durable, and may have been carried out; or its stored response is damaged.
+            `no-journal`: durable messages need `--data-dir`.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }

@@ -34,6 +34,29 @@ import Testing
         }
     }
 
+    @Test func `a damaged ping leaves its consumer behind nothing`() async throws {
+        try await folder.once { journal async throws in
+            var ping = JournalMessage("ping")
+            ping.isTransient = true
+            try await journal.append(ping)
+            try await journal.deliver(["a"])
+        }
+        try folder.outside().execute("UPDATE transient SET payload = x'78'")
+        let lease = try await folder.once { try await $0.lease(9) }
+        #expect(lease.entries.map(\.message.text) == ["a"] && lease.dead == 1 && lease.behind == 0)
+    }
+
+    @Test func `a request whose stored response is damaged is not carried out again`() async throws
+    {
+        let response = StoredResponse(status: 200, type: "a/b", body: [1, 2])
+        try await folder.once { journal async throws in
+            try await journal.perform(.fetched([]).storing(key: "k", digest: [1]) { _ in response })
+            try folder.outside().execute("UPDATE idempotency SET answer = x'0000'")
+            #expect(try await journal.perform(.claim("k", digest: [1])) == .interrupted)
+            #expect(journal.damage.recent == 1)
+        }
+    }
+
     @Test func `a lease goes on behind a page of damaged messages`() async throws {
         _ = try await folder.once { try await $0.deliver(["a", "b", "c"]) }
         try folder.outside().execute("UPDATE inbox SET payload = x'000178000178000163'")

@@ -10,7 +10,7 @@ import Testing
 
 extension JobStore {
     @discardableResult
-    fileprivate func change<Answer: Sendable>(
+    func change<Answer: Sendable>(
         _ work: @escaping @Sendable (inout JobRows) throws(JobRows.Failure) -> Answer
     ) async throws -> Answer {
         try await withCheckedThrowingContinuation { continuation in
@@ -340,5 +340,25 @@ extension JournalStore {
             contents.remove(at: 2)
             #expect(leased.map(\.content) == contents && bytes == 0)
         }
+    }
+
+    /// A zeroed page may begin or end within an entry.
+    @Test(arguments: [0..<64, 16..<32, 20..<64, 18..<32, 0..<24])
+    func `zeros in a bundle of format 9 do not pass for empty jobs`(zeros: Range<Int>) {
+        let sent = ["a", "b", "", ""].map { JobContent(Array($0.utf8)) }
+        let ids = JobSeries(0, count: 4)
+        var bytes = ContentBundle(sent, of: ids).bytes
+        for (index, content) in sent.enumerated() {
+            let checksum = withUnsafeBytes(of: content.checksum.bigEndian, Array.init)
+            bytes.replaceSubrange(16 * index + 12..<16 * index + 16, with: checksum)
+        }
+        let part = StoredContents.Part(number: 1, size: 2, offset: 0, total: 4, isSealed: false)
+        func read() -> [JobContent?] {
+            (0..<4).map { ContentBundle(bytes: bytes).content(at: $0, in: part, of: ids[$0]) }
+        }
+        #expect(read() == sent)
+        for index in zeros { bytes[index] = 0 }
+        #expect(read()[1]?.isIntact != true)
+        #expect(zip(read(), sent).allSatisfy { $0?.isIntact != true || $0 == $1 })
     }
 }

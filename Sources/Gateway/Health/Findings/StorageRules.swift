@@ -50,10 +50,10 @@ struct StorageRules {
             FindingBody(
                 .messagesDamaged,
                 of: node.name,
-                "\(node.name) has found \(Self.text(stored.damaged, "damaged message")), and has "
-                    + "given none to a reader.",
-                advice: "Check its disk and memory. The log names the messages, for their senders "
-                    + "to send again."
+                "\(node.name) has found \(Self.text(stored.damaged, "damaged message")) or "
+                    + "\(stored.damaged == 1 ? "row" : "rows"), and has given none to a reader.",
+                advice: "Check its disk and memory. The log names what is damaged; have the "
+                    + "senders of messages repeat them."
             )
         ]
     }

@@ -3,7 +3,6 @@
 package import Determinism
 import Reactor
 import Synchronization
-import Wire
 
 /// Counts what has failed its checksum, until an hour has passed without another.
 package struct RecentDamage: Sendable {
@@ -36,6 +35,8 @@ package final class DamagedMessages: Sendable {
         case outbox(message: String, recipient: String)
         /// A batch on its way from another member, which sends it again.
         case batch(from: String)
+        /// A row of a table without messages, such as a stored response.
+        case row(table: String, key: String)
     }
 
     private struct State: Sendable {
@@ -66,25 +67,4 @@ package final class DamagedMessages: Sendable {
         }
         hook?(place)
     }
-}
-
-/// The checksum of a stored message: the CRC-32 of its payload, XOR that of its origin.
-///
-/// A batch has one origin, so that part is computed once for all its messages.
-struct MessageChecksum {
-    private let origin: UInt32
-
-    init(topic: String?) { origin = topic.map { Checksum.of(Array($0.utf8)) } ?? 0 }
-
-    init(originOf message: JournalMessage) {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(64)
-        withUnsafeBytes(of: message.receivedAtUnixMilliseconds.bigEndian) { bytes += $0 }
-        bytes += (message.sender ?? "").utf8
-        bytes += message.carrier.utf8
-        bytes += (message.topic ?? "").utf8
-        origin = Checksum.of(bytes)
-    }
-
-    func of(_ payload: [UInt8]) -> UInt32 { Checksum.of(payload) ^ origin }
 }

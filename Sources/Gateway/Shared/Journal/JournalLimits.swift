@@ -64,6 +64,8 @@ package struct JournalLimits: Equatable, Sendable {
 
     /// Bytes of the database; an operation that needs more fails with `JournalError.limitReached`.
     package var fileBytes: Int = 4 << 30
+    /// The size of the largest database that is checked whole at the start.
+    var checkedBytes: Int = 256 << 20
     /// Bytes of the write-ahead log.
     ///
     /// The log is above it only while another program reads the database all the time; until it

@@ -95,8 +95,16 @@ package final class InboxStore: Sendable {
             case .deadLetter(let number): ["letter": "\(number)"]
             case .outbox(let message, let recipient): ["id": "\(message)", "to": "\(recipient)"]
             case .batch(let sender): ["from": "\(sender)"]
+            case .row(let table, let key): ["table": "\(table)", "key": "\(key)"]
             }
-        logger.warning("a message is damaged, and no reader gets it in that form", metadata: facts)
+        if case .row = place {
+            logger.warning("a row of the journal is damaged, and is left out", metadata: facts)
+        } else {
+            logger.warning(
+                "a message is damaged, and no reader gets it in that form",
+                metadata: facts
+            )
+        }
         state.withLock { $0.whenTroubled }?()
     }
 

@@ -134,8 +134,8 @@ extension Problem {
     static let keyInterrupted = Problem(
         .conflict,
         "idempotency-key-interrupted",
-        "The node stopped during the first request with this Idempotency-Key. Check whether it was "
-            + "carried out, then use a new key."
+        "The node stopped during the first request with this Idempotency-Key, or has lost its "
+            + "response. Check whether it was carried out, then use a new key."
     )
 
     static let keyReused = Problem(

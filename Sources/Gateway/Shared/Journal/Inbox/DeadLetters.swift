@@ -93,8 +93,7 @@ extension JournalTransaction {
     /// The letters of one step; a step must fit into the reserve of a full disk.
     private static let step = Amount(messages: 1_000, bytes: 1 << 20)
 
-    /// In the column `checksum`: the letter is of format 7 or earlier; it was damaged in the inbox.
-    private static let missingSum: Int64 = -1
+    /// In the column `checksum`: the message was damaged in the inbox.
     private static let damagedSum: Int64 = -2
 
     /// Stores a copy of a message that a consumer has had `attempts` times, if there is room.
@@ -114,27 +113,25 @@ extension JournalTransaction {
             if overflow.exceeds(limits.inbox) { return .postponed }
         }
         guard copy.bytes <= diskRoom else { return .postponed }
+        let checksum: Int64 =
+            message.isDamaged
+            ? Self.damagedSum : message.checksum(seal: Seal.of(state.deadLetterNext))
         try connection.run(
             """
             INSERT INTO dead_letter
             (number, size, consumer, sequence, attempts, received, sender, carrier, payload,
-                topic, checksum)
-            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+                topic, checksum, sealed)
+            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 1)
             """,
             [
                 .number(state.deadLetterNext), .count(copy.bytes), .name(consumer),
                 .number(sequence), .count(attempts),
-            ] + message.values + [.name(message.topic), .integer(Self.checksum(of: message))]
+            ] + message.values + [.name(message.topic), .integer(checksum)]
         )
         state.deadLetterNext += 1
         state.deadLetters += copy
         diskRoom -= copy.bytes
         return .deadLetter
-    }
-
-    private static func checksum(of message: JournalMessage) -> Int64 {
-        message.isDamaged
-            ? damagedSum : Int64(MessageChecksum(originOf: message).of(message.payload))
     }
 
     fileprivate func deadLetters(of consumer: String?, from first: UInt64, _ size: Amount)
@@ -147,7 +144,7 @@ extension JournalTransaction {
         try connection.each(
             """
             SELECT number, consumer, sequence, attempts, received, sender, carrier, payload, topic,
-                checksum
+                checksum, sealed
             FROM dead_letter WHERE number >= ? \(consumer == nil ? "" : "AND consumer = ?")
             ORDER BY number
             """,
@@ -156,7 +153,8 @@ extension JournalTransaction {
             var message = try JournalMessage(row, from: 4)
             message.topic = try row.optionalName(8)
             let sum: Int64 = try row.integer(9)
-            if sum != Self.missingSum, sum != Self.checksum(of: message) {
+            let seal: UInt32 = try row.integer(10) == 0 ? 0 : Seal.of(row.number(0))
+            if seal != 0 || sum != Seal.missingChecksum, sum != message.checksum(seal: seal) {
                 message.markDamaged()
                 if sum != Self.damagedSum { damage?.note(.deadLetter(number: try row.number(0))) }
             }

@@ -296,10 +296,12 @@ private struct Leasing {
             }
         }
         journal.state.consumers[index].next = page.next
-        let damaged: [UInt64] = page.entries.filter(\.message.isDamaged).map(\.sequence)
+        let damaged: [JournalPage.Entry] = page.entries.filter(\.message.isDamaged)
         guard !damaged.isEmpty else { return 0 }
-        journal.state.consumers[index].waiting -= damaged.count
-        fetched = (fetched + damaged.runs).sorted { $0.lowerBound < $1.lowerBound }
+        let owed: [UInt64] = damaged.filter { !$0.message.isTransient }.map(\.sequence)
+        journal.state.consumers[index].waiting -= owed.count
+        journal.state.consumers[index].transient? += UInt64(damaged.count - owed.count)
+        fetched = (fetched + owed.runs).sorted { $0.lowerBound < $1.lowerBound }
         try giveUpDamaged(among: page.entries, after: 0, in: &journal)
         return damaged.count
     }

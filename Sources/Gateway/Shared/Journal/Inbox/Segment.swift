@@ -105,7 +105,7 @@ struct NewSegment {
         self.isDurable = isDurable
         amount = Amount(messages: 1, bytes: message.size)
         checksum = MessageChecksum(originOf: message)
-        addChecksum(of: message.payload)
+        addChecksum(of: message.payload, as: number)
     }
 
     var last: UInt64 { first + UInt64(amount.messages) - 1 }
@@ -121,13 +121,14 @@ struct NewSegment {
         else { return false }
         if packed.isEmpty { pack(head.payload) }
         pack(message.payload)
-        addChecksum(of: message.payload)
+        addChecksum(of: message.payload, as: number)
         amount += Amount(messages: 1, bytes: message.size)
         return true
     }
 
-    private mutating func addChecksum(of payload: [UInt8]) {
-        withUnsafeBytes(of: checksum.of(payload).bigEndian) { checksums += $0 }
+    private mutating func addChecksum(of payload: [UInt8], as number: UInt64) {
+        let sum: UInt32 = checksum.of(payload, seal: Seal.of(number))
+        withUnsafeBytes(of: sum.bigEndian) { checksums += $0 }
     }
 
     private mutating func pack(_ payload: [UInt8]) {
@@ -153,8 +154,9 @@ extension JournalTransaction {
     func insert(_ segment: Segment, with new: NewSegment) throws(StorageFailure) {
         try connection.run(
             """
-            INSERT INTO inbox (sequence, size, received, sender, carrier, payload, count, checksums)
-            VALUES (?, ?, ?, ?, ?, ?, ?, ?)
+            INSERT INTO inbox
+            (sequence, size, received, sender, carrier, payload, count, checksums, sealed)
+            VALUES (?, ?, ?, ?, ?, ?, ?, ?, 1)
             """,
             [
                 .number(segment.last), .count(segment.size),
@@ -222,7 +224,7 @@ extension JournalTransaction {
         var isFound = false
         try connection.scan(
             """
-            SELECT received, sender, carrier, payload, count, checksums FROM inbox
+            SELECT received, sender, carrier, payload, count, checksums, sealed FROM inbox
             WHERE sequence = ?
             """,
             [.number(segment.last)]
@@ -234,21 +236,27 @@ extension JournalTransaction {
                 topic: segment.topic,
                 payload: []
             )
-            let count = try row.count(4)
-            let first = max(first, segment.first)
-            guard count >= segment.count, count <= segment.last else { return false }
             isFound = true
+            let first = max(first, segment.first)
+            // The count follows the payloads, so one damaged page can have both.
+            let stored: Int = try row.count(4)
+            let isCounted: Bool =
+                (segment.count...NewSegment.messageLimit).contains(stored) && stored <= segment.last
+            let count: Int = isCounted ? stored : segment.count
+            let isSealed: Bool = try row.integer(6) != 0
             var rest = try row.blob(3)[...]
             var sums = try row.blob(5)[...]
-            let checksum: MessageChecksum? = sums.isEmpty ? nil : MessageChecksum(originOf: origin)
+            let checksum: MessageChecksum? =
+                sums.isEmpty && !isSealed ? nil : MessageChecksum(originOf: origin)
             for number in segment.last - UInt64(count - 1)...segment.last {
-                let payload = count == 1 ? rest : Self.unpack(from: &rest)
+                let payload = !isCounted ? nil : count == 1 ? rest : Self.unpack(from: &rest)
                 let sum: UInt32 = sums.prefix(4).reduce(0) { $0 << 8 | UInt32($1) }
                 sums = sums.dropFirst(4)
                 guard number >= first else { continue }
                 var message: JournalMessage = origin
                 if let payload { message.payload = Array(UnsafeBufferPointer(rebasing: payload)) }
-                if payload == nil || checksum?.of(message.payload) ?? sum != sum {
+                let seal: UInt32 = isSealed ? Seal.of(number) : 0
+                if payload == nil || checksum?.of(message.payload, seal: seal) ?? sum != sum {
                     message.markDamaged()
                     damage?.note(.inbox(sequence: number))
                 }

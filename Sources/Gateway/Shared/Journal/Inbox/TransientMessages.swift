@@ -6,8 +6,8 @@
 extension JournalTransaction {
     private static let insertion = Insertion(
         into: "transient",
-        columns: "sequence, size, received, sender, carrier, payload",
-        row: "(?, ?, ?, ?, ?, ?)"
+        columns: "sequence, size, received, sender, carrier, payload, checksum",
+        row: "(?, ?, ?, ?, ?, ?, ?)"
     )
 
     mutating func store(transient: [JournalPage.Entry]) throws(StorageFailure) {
@@ -18,6 +18,9 @@ extension JournalTransaction {
             parameters.add(name: row.message.sender)
             parameters.add(name: row.message.carrier)
             parameters.add(bytes: row.message.payload)
+            var stored: JournalMessage = row.message
+            stored.topic = nil
+            parameters.add(integer: stored.checksum(seal: Seal.of(row.sequence)))
         }
         for row in transient {
             state.transient.add(row.sequence...row.sequence, bytes: row.message.size)
@@ -29,13 +32,20 @@ extension JournalTransaction {
         var page = PageBuilder(size, next: state.inboxNext)
         try connection.each(
             """
-            SELECT sequence, received, sender, carrier, payload FROM transient
+            SELECT sequence, received, sender, carrier, payload, checksum FROM transient
             WHERE sequence >= ? ORDER BY sequence
             """,
             [.number(first)]
         ) { row throws(StorageFailure) in
-            let message = try JournalMessage(row, from: 1, isTransient: true)
-            return page.add(JournalPage.Entry(sequence: try row.number(0), message: message))
+            let sequence: UInt64 = try row.number(0)
+            var message = try JournalMessage(row, from: 1, isTransient: true)
+            if let sum = try row.optionalInteger(5),
+                sum != message.checksum(seal: Seal.of(sequence))
+            {
+                message.markDamaged()
+                damage?.note(.inbox(sequence: sequence))
+            }
+            return page.add(JournalPage.Entry(sequence: sequence, message: message))
         }
         return page
     }

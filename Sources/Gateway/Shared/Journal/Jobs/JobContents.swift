@@ -19,19 +19,30 @@ enum StoredContents: Sendable {
         }
     }
 
+    /// The jobs from `offset` on of a `ContentBundle`, which has `total` jobs.
+    struct Part: Sendable {
+        let number: Int64
+        var size: Int
+        var offset: Int
+        let total: Int
+        /// False for a bundle of format 9; see `Seal`.
+        let isSealed: Bool
+    }
+
     /// Bytes of the largest content in the row; SQLite gives a row above 1,000 a page of its own.
     static let inlineLimit: Int = 512
 
     case inline([UInt8], Single)
     /// In the table `job_payload`, so that a lease does not write it again.
     case apart(number: Int64, size: Int, Single)
-    /// From `offset` on in a `ContentBundle` of that table, which has `total` jobs.
-    case bundled(number: Int64, size: Int, offset: Int, total: Int)
+    /// In a bundle of that table.
+    case bundled(Part)
 
     var size: Int {
         switch self {
         case .inline(let bytes, _): bytes.count
-        case .apart(_, let size, _), .bundled(_, let size, _, _): size
+        case .apart(_, let size, _): size
+        case .bundled(let part): part.size
         }
     }
 }
@@ -39,7 +50,8 @@ enum StoredContents: Sendable {
 /// The contents of a series as one value, which never changes, however its record is cut.
 ///
 /// Each job has an entry of four numbers at the front: where its bytes begin, the lengths of its
-/// payload and its attributes, and its checksum. So a flipped bit costs one job, wherever it is.
+/// payload and its attributes, and its checksum with the `Seal` of its id. So a flipped bit costs
+/// one job, wherever it is.
 struct ContentBundle {
     private static let entryBytes: Int = 16
 
@@ -47,14 +59,15 @@ struct ContentBundle {
 
     init(bytes: [UInt8]) { self.bytes = bytes }
 
-    init(_ contents: [JobContent]) {
+    init(_ contents: [JobContent], of ids: JobSeries) {
         var start: Int = contents.count * Self.entryBytes
         var bytes: [UInt8] = []
         bytes.reserveCapacity(contents.reduce(start) { $0 + $1.size })
-        for content in contents {
+        for (offset, content) in contents.enumerated() {
+            let checksum: UInt32 = content.checksum ^ Seal.of(job: ids[offset])
             let entry: (UInt32, UInt32, UInt32, UInt32) = (
                 UInt32(start).bigEndian, UInt32(content.payload.count).bigEndian,
-                UInt32(content.encodedAttributes.count).bigEndian, content.checksum.bigEndian
+                UInt32(content.encodedAttributes.count).bigEndian, checksum.bigEndian
             )
             withUnsafeBytes(of: entry) { bytes.append(contentsOf: $0) }
             start += content.size
@@ -67,8 +80,15 @@ struct ContentBundle {
     }
 
     /// `nil` if the entry is damaged; the content is not checked.
-    subscript(index: Int) -> JobContent? {
-        guard let (start, payload, attributes, checksum) = entry(index) else { return nil }
+    func content(at offset: Int, in part: StoredContents.Part, of id: Job.ID) -> JobContent? {
+        let index: Int = part.offset + offset
+        guard let (start, payload, attributes, stored) = entry(index) else { return nil }
+        // Zeros pass for an empty job without a seal, so the entry must fit its neighbours.
+        if !part.isSealed, payload + attributes == 0 {
+            let end: Int? = index + 1 < part.total ? entry(index + 1)?.start : bytes.count
+            guard start >= part.total * Self.entryBytes, start == end else { return nil }
+        }
+        let checksum: UInt32 = part.isSealed ? stored ^ Seal.of(job: id) : stored
         return bytes.withUnsafeBytes { bytes in
             StoredContents.Single(checksum: checksum, attributeBytes: attributes)
                 .content(of: .init(rebasing: bytes[start..<start + payload + attributes]))
@@ -108,17 +128,17 @@ struct JobPayloads {
         self.lastNumber = lastNumber
     }
 
-    /// Returns one content for each of the offsets within the row.
-    mutating func read(_ offsets: Range<Int>, of stored: StoredContents) throws(StorageFailure)
-        -> [JobContent?]
+    /// Returns one content for each of the offsets within the row, which has the jobs `ids`.
+    mutating func read(_ offsets: Range<Int>, of ids: JobSeries, from stored: StoredContents)
+        throws(StorageFailure) -> [JobContent?]
     {
         switch stored {
         case .inline(let bytes, let single): return [bytes.withUnsafeBytes(single.content)]
         case .apart(let number, _, let single):
             return [try bytes(number)?.withUnsafeBytes(single.content)]
-        case .bundled(let number, _, let first, _):
-            let bundle: ContentBundle = try bundle(number)
-            return offsets.map { bundle[first + $0] }
+        case .bundled(let part):
+            let bundle: ContentBundle = try bundle(part.number)
+            return offsets.map { bundle.content(at: $0, in: part, of: ids[$0]) }
         }
     }
 
@@ -138,26 +158,30 @@ struct JobPayloads {
     mutating func cut(_ stored: StoredContents?, into parts: [Range<Int>]) throws(StorageFailure)
         -> [StoredContents?]
     {
-        guard case .bundled(let number, var left, let first, let total) = stored else {
-            return parts.map { _ in stored }
-        }
-        let bundle: ContentBundle = try bundle(number)
-        return parts.map { part in
-            let start: Int = first + part.lowerBound
-            let size: Int =
-                part == parts.last ? left : min(left, bundle.size(of: start..<start + part.count))
-            left -= size
-            return .bundled(number: number, size: size, offset: start, total: total)
+        guard case .bundled(let whole) = stored else { return parts.map { _ in stored } }
+        let bundle: ContentBundle = try bundle(whole.number)
+        var left: Int = whole.size
+        return parts.map { offsets in
+            var part: StoredContents.Part = whole
+            part.offset += offsets.lowerBound
+            let indices: Range<Int> = part.offset..<part.offset + offsets.count
+            part.size = offsets == parts.last ? left : min(left, bundle.size(of: indices))
+            left -= part.size
+            return .bundled(part)
         }
     }
 
-    mutating func store(_ contents: [JobContent]) throws(StorageFailure) -> StoredContents {
+    mutating func store(_ contents: [JobContent], of ids: JobSeries) throws(StorageFailure)
+        -> StoredContents
+    {
         guard contents.count == 1, let content = contents.first else {
-            let bundle = ContentBundle(contents)
+            let bundle = ContentBundle(contents, of: ids)
             let number: Int64 = try insert(bundle.bytes)
             lastRead = (number, bundle)
             let size: Int = contents.reduce(0) { $0 + $1.size }
-            return .bundled(number: number, size: size, offset: 0, total: contents.count)
+            return .bundled(
+                .init(number: number, size: size, offset: 0, total: contents.count, isSealed: true)
+            )
         }
         let attributes: [UInt8] = content.encodedAttributes
         let bytes: [UInt8] = attributes.isEmpty ? content.payload : content.payload + attributes
@@ -186,15 +210,17 @@ struct JobPayloads {
         throws(StorageFailure) -> StoredContents?
     {
         let count: Int = record.job.count
-        guard case .bundled(_, let size, _, let total) = stored, count < total,
+        guard case .bundled(let part) = stored, count < part.total,
             record.job.phase != .running, !record.isDamaged,
-            count == 1 || count * 8 <= total || hasDied
+            count == 1 || count * 8 <= part.total || hasDied
         else { return nil }
-        let intact: [JobContent] = try read(0..<count, of: stored).compactMap {
+        let intact: [JobContent] = try read(0..<count, of: record.ids, from: stored).compactMap {
             $0?.isIntact == true ? $0 : nil
         }
-        guard intact.count == count, intact.reduce(0, { $0 + $1.size }) == size else { return nil }
-        return try store(intact)
+        guard intact.count == count, intact.reduce(0, { $0 + $1.size }) == part.size else {
+            return nil
+        }
+        return try store(intact, of: record.ids)
     }
 
     /// Deletes the contents that these jobs have had, unless a row still needs their bundle.
@@ -203,14 +229,15 @@ struct JobPayloads {
         switch stored {
         case .inline: return
         case .apart(let own, _, _): number = own
-        case .bundled(let shared, _, let offset, let total):
-            number = shared
-            let all = JobSeries(ids.start &- JobSeries.step &* Job.ID(offset), count: total)
+        case .bundled(let part):
+            number = part.number
+            let first: Job.ID = ids.start &- JobSeries.step &* Job.ID(part.offset)
+            let all = JobSeries(first, count: part.total)
             // Jobs end in their order, so that the last row mostly answers.
             let sql =
                 "SELECT 1 FROM job WHERE id BETWEEN ? AND ? AND payload_number = ? ORDER BY id DESC"
             let values: [StoredValue] = [.id(all.start), .id(all.end), .integer(number)]
-            if ids.count < total, try connection.row(sql, values) != nil { return }
+            if ids.count < part.total, try connection.row(sql, values) != nil { return }
         }
         try connection.run("DELETE FROM job_payload WHERE number = ?") { $0.add(integer: number) }
     }

@@ -38,14 +38,15 @@ final class JobRow: Sendable {
     /// What `init(_:)` reads.
     static let select: String =
         "SELECT record, review, size, payload_number, payload, checksum, attribute_bytes, "
-        + "bundle_offset, bundle_jobs FROM job "
+        + "bundle_offset, bundle_jobs, sealed FROM job "
     /// Both take what `bind` adds.
     static let insert: String =
-        "INSERT OR FAIL INTO job VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
+        "INSERT OR FAIL INTO job VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
     static let update: String = """
         UPDATE OR FAIL job SET queue = ?2, primary_member = ?3, state = ?4, due = ?5, review = ?6,
             record = ?7, size = ?8, payload_number = ?9, payload = ?10, checksum = ?11,
-            attribute_bytes = ?12, jobs = ?13, bundle_offset = ?14, bundle_jobs = ?15 WHERE id = ?1
+            attribute_bytes = ?12, jobs = ?13, bundle_offset = ?14, bundle_jobs = ?15, sealed = ?16
+        WHERE id = ?1
         """
 
     let record: JobRecord
@@ -80,11 +81,18 @@ final class JobRow: Sendable {
         guard (0...JobSeries.limit).contains(total), (0...max(1, total)).contains(offset),
             offset + ids.count <= max(1, total)
         else { throw .malformed("a job is not in its bundle") }
+        let isSealed: Bool = try row.integer(9) != 0
         guard total == 0 else {
-            return .bundled(number: try row.integer(3), size: size, offset: offset, total: total)
+            let number: Int64 = try row.integer(3)
+            return .bundled(
+                .init(number: number, size: size, offset: offset, total: total, isSealed: isSealed)
+            )
         }
+        let stored: Int64 = try row.integer(5)
+        let seal: UInt32 = isSealed ? Seal.of(job: ids.end) : 0
+        let isChecked: Bool = isSealed || stored != Seal.missingChecksum
         let single = StoredContents.Single(
-            checksum: UInt32(exactly: try row.integer(5)),
+            checksum: isChecked ? UInt32(truncatingIfNeeded: stored) ^ seal : nil,
             attributeBytes: try row.count(6)
         )
         return size > StoredContents.inlineLimit
@@ -107,7 +115,7 @@ final class JobRow: Sendable {
         parameters.add(bytes: record.bytes)
         parameters.add(count: contents?.size ?? 0)
         var single: StoredContents.Single?
-        var bundle: (offset: Int, total: Int) = (0, 0)
+        var part: StoredContents.Part?
         switch contents {
         case nil:
             parameters.addNull()
@@ -120,16 +128,18 @@ final class JobRow: Sendable {
             parameters.add(integer: number)
             parameters.addNull()
             single = own
-        case .bundled(let number, _, let offset, let total):
-            parameters.add(integer: number)
+        case .bundled(let own):
+            parameters.add(integer: own.number)
             parameters.addNull()
-            bundle = (offset, total)
+            part = own
         }
-        parameters.add(integer: single?.checksum.map(Int64.init) ?? -1)
+        let checksum: Int64? = single?.checksum.map { Int64($0 ^ Seal.of(job: ids.end)) }
+        parameters.add(integer: checksum ?? Seal.missingChecksum)
         parameters.add(count: single?.attributeBytes ?? 0)
         parameters.add(count: ids.count)
-        parameters.add(count: bundle.offset)
-        parameters.add(count: bundle.total)
+        parameters.add(count: part?.offset ?? 0)
+        parameters.add(count: part?.total ?? 0)
+        parameters.add(count: checksum != nil || part?.isSealed == true ? 1 : 0)
     }
 }
 

@@ -84,7 +84,7 @@ package struct JobRows: JobTable {
     package mutating func contents(_ ids: JobSeries) throws(Failure) -> [JobContent?] {
         guard let row = try row(ids.start), let stored = row.contents else { return [] }
         return try withPayloads { payloads throws(StorageFailure) in
-            try payloads.read(row.ids.offsets(of: ids), of: stored)
+            try payloads.read(row.ids.offsets(of: ids), of: row.ids, from: stored)
         }
     }
 
@@ -284,7 +284,8 @@ package struct JobRows: JobTable {
         let new: StoredContents? = try withPayloads { payloads throws(StorageFailure) in
             guard record.endedAt == nil else { return nil }
             guard let old, given == nil || former?.record.isDamaged == false else {
-                return try payloads.store(given ?? record.ids.ids.map { _ in JobContent([]) })
+                let contents: [JobContent] = given ?? record.ids.ids.map { _ in JobContent([]) }
+                return try payloads.store(contents, of: record.ids)
             }
             let hasDied: Bool = record.job.phase == .dead && former?.record.job.phase != .dead
             return try payloads.separate(old, of: record, hasDied: hasDied)

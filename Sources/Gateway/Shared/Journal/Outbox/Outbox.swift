@@ -62,8 +62,8 @@ extension JournalOperation {
             guard limit > 0, room > 0 else { return [] }
             try journal.connection.scan(
                 """
-                SELECT number, attempts, due, ends, payload, message, topic, checksum FROM outbox
-                WHERE recipient = ? AND fate = 0 AND number > ? ORDER BY number
+                SELECT number, attempts, due, ends, payload, message, topic, checksum, sealed
+                FROM outbox WHERE recipient = ? AND fate = 0 AND number > ? ORDER BY number
                 """,
                 [.name(recipient), .number(previous)]
             ) { row throws(StorageFailure) in
@@ -83,8 +83,11 @@ extension JournalOperation {
                     topic: try row.optionalName(6),
                     payload: payload
                 )
-                if let sum = UInt32(exactly: try row.integer(7)) {
-                    message.isDamaged = MessageChecksum(topic: message.topic).of(payload) != sum
+                let sum: Int64 = try row.integer(7)
+                let seal: UInt32 = try row.integer(8) == 0 ? 0 : Seal.of(message: message.message)
+                if seal != 0 || sum != Seal.missingChecksum {
+                    let checksum = MessageChecksum(topic: message.topic)
+                    message.isDamaged = checksum.of(payload, seal: seal) != sum
                 }
                 messages.append(message)
                 room -= payload.count + (message.topic?.utf8.count ?? 0)
@@ -208,9 +211,9 @@ extension JournalTransaction {
         into: "outbox",
         columns: """
             number, size, recipient, message, ends, attempts, due, fate, bytes, payload, topic, \
-            posted, choice, checksum
+            posted, choice, checksum, sealed
             """,
-        row: "(?, ?, ?, ?, ?, 0, ?, 0, ?, ?, ?, ?, ?, ?)"
+        row: "(?, ?, ?, ?, ?, 0, ?, 0, ?, ?, ?, ?, ?, ?, 1)"
     )
 
     /// Inserts a row for each copy, with the next numbers.

@@ -73,7 +73,7 @@ struct JournalFile: ~Copyable {
             guard isCurrent else { throw error }
             owedStart = start
             return try access { connection throws(StorageFailure) in
-                try Self.check(connection)
+                try Self.check(connection, start.limits)
                 try connection.begin(writing: true)
                 defer { connection.rollBack() }
                 return try start.apply(connection)
@@ -124,7 +124,7 @@ struct JournalFile: ~Copyable {
             // A backup is written without a write-ahead log, and a journal always has one.
             start.opening.isBackup = try !Self.hasLog(connection) && version > 0
             try Self.configure(connection, start.limits)
-            if isChecking { try Self.check(connection) }
+            if isChecking { try Self.check(connection, start.limits) }
             try connection.begin(writing: true)
             try Schema.migrate(connection, from: version, fresh: start.fresh)
             let outcome = try start.apply(connection)
@@ -206,16 +206,15 @@ struct JournalFile: ~Copyable {
         }
     }
 
-    /// Pages of a database that is checked whole at the start.
-    private static let checkedPages: Int = 64 << 10
-
     /// Checks the structure of the pages, not the content of rows.
     ///
     /// In a large file it leaves out the messages, or a backlog would delay the start by as long as
     /// the disk takes to read it. Damage there is found when the page is read.
-    private static func check(_ connection: Connection) throws(StorageFailure) {
+    private static func check(_ connection: Connection, _ limits: JournalLimits)
+        throws(StorageFailure)
+    {
         var subjects = ["1"]
-        if try connection.row("PRAGMA page_count")?.count(0) ?? 0 > checkedPages {
+        if try connection.row("PRAGMA page_count")?.count(0) ?? 0 > limits.checkedBytes / 4_096 {
             subjects = ["state", "stream", "consumer", "lease", "member", "number"]
         }
         for subject in subjects {

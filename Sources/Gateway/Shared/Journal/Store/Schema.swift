@@ -244,6 +244,8 @@ enum Schema {
         """,
         // Lets one row stand for a series of jobs.
         JobRow.seriesColumns,
+        // Ties checksums to their rows, and gives one to each other table with long values.
+        Seal.columns,
     ]
 
     /// Brings the tables to this program's version, in the caller's transaction.

@@ -35,56 +35,48 @@ extension JournalOperation {
     /// Returns the entries of the history, the oldest first.
     package static func history() -> Self where Answer == [StoredHistoryEntry] {
         .reading { journal throws(StorageFailure) in
-            var entries: [StoredHistoryEntry] = []
-            try journal.connection.each(
-                "SELECT number, at, type, member, entry FROM history ORDER BY number"
-            ) { row throws(StorageFailure) in
-                entries.append(
-                    StoredHistoryEntry(
-                        number: try row.number(0),
-                        atUnixMilliseconds: try row.integer(1),
-                        type: try row.name(2),
-                        member: try row.name(3),
-                        json: try row.bytes(4)
-                    )
+            let columns: String = StoredHistoryEntry.columns
+            return try journal.intactRows(of: "history", columns: columns, orderedBy: "number").map
+            {
+                row throws(StorageFailure) in
+                StoredHistoryEntry(
+                    number: try row.number(0),
+                    atUnixMilliseconds: try row.integer(1),
+                    type: try row.name(2),
+                    member: try row.name(3),
+                    json: try row.bytes(4)
                 )
-                return true
             }
-            return entries
         }
     }
 
     /// Returns the members, in the order in which they got their states.
     package static func roster() -> Self where Answer == [StoredMember] {
         .reading { journal throws(StorageFailure) in
-            var members: [StoredMember] = []
-            try journal.connection.each(
-                """
-                SELECT name, address, state, since, incarnation, metadata, versions, cause
-                FROM former_member ORDER BY since, name
-                """
-            ) { row throws(StorageFailure) in
-                members.append(
-                    StoredMember(
-                        name: try row.name(0),
-                        address: try row.name(1),
-                        state: try row.name(2),
-                        sinceUnixMilliseconds: try row.integer(3),
-                        incarnation: UInt32(clamping: try row.integer(4)),
-                        metadata: try row.bytes(5),
-                        versions: try row.bytes(6),
-                        cause: try row.optionalName(7)
-                    )
+            try journal.intactRows(
+                of: "former_member",
+                columns: StoredMember.columns,
+                orderedBy: "since, name"
+            ).map { row throws(StorageFailure) in
+                StoredMember(
+                    name: try row.name(0),
+                    address: try row.name(1),
+                    state: try row.name(2),
+                    sinceUnixMilliseconds: try row.integer(3),
+                    incarnation: UInt32(clamping: try row.integer(4)),
+                    metadata: try row.bytes(5),
+                    versions: try row.bytes(6),
+                    cause: try row.optionalName(7)
                 )
-                return true
             }
-            return members
         }
     }
 }
 
 /// Something that has happened to a member.
 package struct StoredHistoryEntry: Equatable, Sendable {
+    fileprivate static let columns: String = "number, at, type, member, entry"
+
     /// Grows from entry to entry.
     package var number: UInt64
     /// Milliseconds since 1970-01-01T00:00:00Z.
@@ -112,19 +104,20 @@ package struct StoredHistoryEntry: Equatable, Sendable {
 
     fileprivate func save(_ connection: Connection) throws(StorageFailure) {
         try connection.run(
-            """
-            INSERT OR REPLACE INTO history (number, at, type, member, entry) VALUES (?, ?, ?, ?, ?)
-            """,
+            "INSERT OR REPLACE INTO history (\(Self.columns), checksum) VALUES (?, ?, ?, ?, ?, ?)",
             [
                 .number(number), .integer(atUnixMilliseconds), .name(type), .name(member),
                 .bytes(json),
-            ]
+            ].sealed
         )
     }
 }
 
 /// A member as the node last knew it.
 package struct StoredMember: Equatable, Sendable {
+    fileprivate static let columns: String =
+        "name, address, state, since, incarnation, metadata, versions, cause"
+
     package var name: String
     /// Host and port of its gossip address.
     package var address: String
@@ -162,14 +155,13 @@ package struct StoredMember: Equatable, Sendable {
     fileprivate func save(_ connection: Connection) throws(StorageFailure) {
         try connection.run(
             """
-            INSERT OR REPLACE INTO former_member
-            (name, address, state, since, incarnation, metadata, versions, cause)
-            VALUES (?, ?, ?, ?, ?, ?, ?, ?)
+            INSERT OR REPLACE INTO former_member (\(Self.columns), checksum)
+            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
             """,
             [
                 .name(name), .name(address), .name(state), .integer(sinceUnixMilliseconds),
                 .integer(Int64(incarnation)), .bytes(metadata), .bytes(versions), .name(cause),
-            ]
+            ].sealed
         )
     }
 }

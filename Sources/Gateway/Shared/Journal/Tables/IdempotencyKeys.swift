@@ -117,15 +117,15 @@ extension JournalTransaction {
     fileprivate mutating func finish(_ claim: UInt64, _ response: StoredResponse)
         throws(StorageFailure) -> Bool
     {
+        let values: [StoredValue] = [
+            .number(claim), .count(response.status), .name(response.type), .bytes(response.body),
+        ]
         try connection.run(
             """
-            UPDATE idempotency SET status = ?, size = ?, type = ?, answer = ?
-            WHERE number = ? AND answer IS NULL
+            UPDATE idempotency SET status = ?2, type = ?3, answer = ?4, checksum = ?5,
+                size = length(?4) WHERE number = ?1 AND answer IS NULL
             """,
-            [
-                .count(response.status), .count(response.body.count), .name(response.type),
-                .bytes(response.body), .number(claim),
-            ]
+            values.sealed
         )
         guard connection.changes == 1 else { return false }
         state.answerBytes += response.body.count
@@ -143,20 +143,23 @@ extension JournalTransaction {
     ) throws(StorageFailure) -> (claim: KeyClaim, response: StoredResponse?)? {
         let row = try connection.row(
             """
-            SELECT digest, run, status, answer, type FROM idempotency
+            SELECT digest, run, number, status, type, answer, checksum FROM idempotency
             WHERE name = ? AND claimed > ?
             """,
             [.name(key), .integer(oldKeysEnd)]
         )
         guard let row else { return nil }
         var response: StoredResponse?
-        if let body = try row.optionalBytes(3) {
+        let body: [UInt8]? = try row.optionalBytes(5)
+        if let body, Array(row.values[2...]).areIntact {
             let type = try row.optionalName(4) ?? ""
-            response = StoredResponse(status: try row.count(2), type: type, body: body)
+            response = StoredResponse(status: try row.count(3), type: type, body: body)
+        } else if body != nil {
+            damage?.note(.row(table: "idempotency", key: "\(try row.number(2))"))
         }
         guard try row.bytes(0) == digest else { return (.otherBody, response) }
         if let response { return (.finished(response), response) }
-        return (try row.number(1) == run ? .inFlight : .interrupted, nil)
+        return (try row.number(1) == run && body == nil ? .inFlight : .interrupted, nil)
     }
 
     /// Keys that were claimed at this time or before are too old.
@@ -214,7 +217,8 @@ package enum KeyClaim: Equatable, Sendable {
     case finished(StoredResponse)
     /// The request is being carried out.
     case inFlight
-    /// The request was begun before a restart; it may have been carried out.
+    /// The request was begun before a restart, or its response is damaged; it may have been
+    /// carried out.
     case interrupted
     /// The key belongs to a request with another body.
     case otherBody

@@ -24,7 +24,12 @@ package struct StoredInstance: Equatable, Sendable {
 extension JournalOperation {
     package static func instances() -> Self where Answer == [StoredInstance] {
         .reading { journal throws(StorageFailure) in
-            try journal.connection.rows("SELECT * FROM instance").map {
+            let columns: String = """
+                service, id, number, registration, next_registration, replacing, drained, \
+                replaced_by
+                """
+            return try journal.intactRows(of: "instance", columns: columns, orderedBy: "rowid").map
+            {
                 row throws(StorageFailure) in
                 var instance = StoredInstance(
                     service: try row.name(0),
@@ -57,14 +62,14 @@ extension JournalOperation {
             }
             for instance in changed {
                 try journal.connection.run(
-                    "INSERT OR REPLACE INTO instance VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+                    "INSERT OR REPLACE INTO instance VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
                     [
                         .name(instance.service), .name(instance.id), .number(instance.number),
                         instance.registration.map(StoredValue.bytes) ?? .null,
                         instance.nextRegistration.map(StoredValue.bytes) ?? .null,
                         .count(instance.isReplacing ? 1 : 0), .count(instance.isDrained ? 1 : 0),
                         .name(instance.replacedBy),
-                    ]
+                    ].sealed
                 )
             }
         }
