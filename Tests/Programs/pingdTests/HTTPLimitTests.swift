@@ -13,7 +13,7 @@ import Testing
         #expect(limits == GatewayLimits())
         #expect(limits.connections == 10_000 && limits.connectionsPerAddress == 0)
         #expect(limits.headerTimeout == .seconds(10) && limits.bodyTimeout == .seconds(60))
-        #expect(limits.bodyProgressTimeout == .seconds(10) && limits.idleTimeout == .seconds(60))
+        #expect(limits.bodyProgressTimeout == .seconds(10) && limits.idleTimeout == .seconds(75))
         #expect(limits.writeTimeout == .seconds(30) && limits.pipelined == 128)
         #expect(limits.requestLineBytes == 8_192 && limits.headerBytes == 16_384)
         #expect(limits.fields == 100 && limits.bodyBytes == 1_048_576)

@@ -25,7 +25,7 @@ http-body-progress-timeout: 10s
 http-body-timeout: 1m
 http-header-timeout: 10s
 http-host:
-http-idle-timeout: 1m
+http-idle-timeout: 75s
 http-insecure: false
 http-max-body: 1048576
 http-max-connections-per-address: 0

@@ -150,7 +150,9 @@ package struct GatewayLimits: Equatable, Sendable {
     /// From the end of the head to the last byte of the body; then 408.
     package var bodyTimeout: Duration
     /// Without a request; then the connection is closed.
-    package var idleTimeout: Duration
+    ///
+    /// It is no common period: a client that sends once a minute would meet the close each time.
+    package var idleTimeout: Duration = .seconds(75)
     /// Without the client reading a byte of its responses; then the connection is closed.
     package var writeTimeout: Duration
     /// Responses that may wait to be written before the next request is read.
@@ -164,13 +166,12 @@ package struct GatewayLimits: Equatable, Sendable {
     /// Bytes of a body once its chunks are joined; above it 413.
     package var bodyBytes: Int
 
-    /// The HTTP server's own limits.
+    /// The HTTP server's own limits, except for `idleTimeout`.
     package init() {
         let own = HTTPLimits()
         headerTimeout = own.headTime
         bodyProgressTimeout = own.bodyProgress
         bodyTimeout = own.bodyTime
-        idleTimeout = own.idle
         writeTimeout = own.writeStall
         pipelined = own.pipelined
         requestLineBytes = own.requestLineBytes

@@ -110,7 +110,7 @@ enum HTTPLimitSettings: SettingGroup {
             .reloadable
             .help("Longest pause within a body; then 408. (default: 10s)"),
         Setting("http-idle-timeout", \.gateway.limits.idleTimeout, .time(times)).reloadable
-            .help("How long a connection may stay open without a request. (default: 1m)"),
+            .help("How long a connection may stay open without a request. (default: 75s)"),
         Setting("http-write-timeout", \.gateway.limits.writeTimeout, .time(times)).reloadable
             .help(
                 "How long a client may take to read a response before its connection is "
