@@ -79,6 +79,26 @@ import Wire
         )
     }
 
+    /// A program that has crashed counts as alive until the verdict.
+    @Test(arguments: [true, false])
+    func `a packet is credited to the latest member at its address`(hasLeft: Bool) async throws {
+        let node = try await Cluster.node("node") { $0.profile.probeInterval = .zero }
+        let messages = node.messages
+        let endpoint = Endpoint(address: AddressBytes(127, 0, 0, 1), port: TestPort.next())
+        for name in ["old", "new"] {
+            node.post { node in
+                let alive = Alive(incarnation: 1, node: MemberName(name), endpoint: endpoint)
+                node.run(node.participant.receive(.alive(alive), from: endpoint, at: node.loop.now))
+                node.dispatcher.deliver([1], from: endpoint, by: .packet)
+                guard hasLeft else { return }
+                let left = Dead(incarnation: 1, node: "old", from: "old")
+                node.run(node.participant.receive(.dead(left), from: endpoint, at: node.loop.now))
+            }
+            let received = try await within { try await messages.first { _ in true } }
+            #expect(received?.sender == name)
+        }
+    }
+
     @Test func `unknown and absent members are refused before anything is sent`() async throws {
         let (first, second) = try await Cluster.pair()
         let messages = second.messages

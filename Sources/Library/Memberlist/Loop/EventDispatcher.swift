@@ -200,17 +200,22 @@ public struct ReceivedMessage: Sendable, Equatable {
 ///
 /// The index catches up with the member table when a message arrives.
 private struct SenderIndex {
-    /// Several members can have one address; the one that was indexed first counts.
+    /// Several members can have one address, as when a program takes a new name at each start.
     private var names: [Endpoint: [MemberName]] = [:]
     private var indexed = NameMap<Membership.Member>()
     private var version: UInt64?
 
-    /// Returns `nil` if no member has the address.
+    /// Returns the living member, or else the one that had the address last; `nil` if none has it.
     mutating func name(at endpoint: Endpoint, _ participant: borrowing Participant) -> String? {
         if exchange(&version, with: participant.tableVersion) != participant.tableVersion {
             follow(participant.directory.byName)
         }
-        return names[endpoint]?.first?.text
+        guard let all = names[endpoint], all.count > 1 else { return names[endpoint]?.first?.text }
+        // A crashed member counts as alive until the verdict, and its successor has joined later.
+        func rank(_ member: Membership.Member) -> (Int, Instant) {
+            (member.state == .alive ? 2 : member.state == .suspect ? 1 : 0, member.since)
+        }
+        return all.compactMap { participant[$0] }.max { rank($0) < rank($1) }?.name.text
     }
 
     private mutating func follow(_ table: NameMap<Membership.Member>) {
