@@ -10,8 +10,9 @@ import Serf
 /// decides which of the two a member is, for messages, calls, requests, jobs and the verdict.
 ///
 /// The tag can be missing: gossip may bring the leave first, the operator's tags may fill the room,
-/// and releases up to 0.6.0 often omit it. A pingd node without the tag counts as stopped. That
-/// mistake costs a sender some seconds, and the opposite one would lose messages.
+/// and releases up to 0.6.0 often omit it. A pingd node without the tag counts as stopped, and so
+/// does a member with lanes whose metadata is too full to say what it is. That mistake costs a
+/// sender some seconds, and the opposite one would lose messages.
 package enum MemberEnding: String, Sendable {
     /// The process ends, and is expected back.
     case stop
@@ -21,6 +22,8 @@ package enum MemberEnding: String, Sendable {
     package static let tag: String = "pingd.end"
     /// Tags of the program pingd, which programs that embed the library do not have.
     private static let daemonTags: [String] = ["pingd.found", "pingd.jobs"]
+    /// Above this size, metadata may lack the room for one of them: 512 bytes less the longest.
+    private static let crowdedBytes: Int = 480
     /// Arrays and objects within each other; deeper metadata announces nothing.
     private static let maximumDepth: Int = 16
 
@@ -34,7 +37,9 @@ package enum MemberEnding: String, Sendable {
     /// False for a member of another program, whose leave means what memberlist says.
     package static func isStop(leavingWith metadata: [UInt8]) -> Bool {
         let tags: [String: String] = tags(in: metadata)
-        return Self(tags: tags).map { $0 == .stop } ?? daemonTags.contains { tags[$0] != nil }
+        if let ending = Self(tags: tags) { return ending == .stop }
+        return daemonTags.contains { tags[$0] != nil }
+            || metadata.count > crowdedBytes && LaneCapability(metadata: metadata) != nil
     }
 
     private static func tags(in metadata: [UInt8]) -> [String: String] {

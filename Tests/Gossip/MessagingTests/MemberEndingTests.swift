@@ -19,6 +19,12 @@ import Testing
         #expect(MemberEnding.isStop(leavingWith: Array(metadata.utf8)) == isStop)
     }
 
+    @Test func `full tags count as a stop only at a member with lanes`() {
+        let filling = #""a":"\#(String(repeating: "7", count: 480))""#
+        #expect(MemberEnding.isStop(leavingWith: Array(#"{\#(filling),"pingd":{"v":1}}"#.utf8)))
+        #expect(!MemberEnding.isStop(leavingWith: Array(#"{\#(filling),"other":{"v":1}}"#.utf8)))
+    }
+
     @Test func `the tags of a Serf cluster say the same`() {
         #expect(MemberEnding.isStop(leavingWith: Tags.encoded(["pingd.end": "stop"])))
         #expect(!MemberEnding.isStop(leavingWith: Tags.encoded(["role": "consul"])))

@@ -89,6 +89,20 @@ import Testing
         try eventually { try next.ask("GET /messages").body.contains("kept") }
     }
 
+    @Test(arguments: [[], ["--serf"]])
+    func `a member whose tags are full is expected back too`(mode: [String]) throws {
+        let (back, front) = try pair(back: mode + disk(), front: mode + disk())
+        let size = try (400...512).reversed().first { size in
+            let tags = #"{"a":"\#(String(repeating: "7", count: size))"}"#
+            return try back.ask("PUT /meta", body: tags).status == 200
+        }
+        let tag = String(repeating: "7", count: try #require(size))
+        try eventually { try front.ask("GET /members/back").body.contains(tag) }
+        try stop(back, seenBy: front)
+        let sent = try front.ask("POST /send", body: #"{"text":"kept","durable":true}"#)
+        #expect(sent.status == 202 && sent.body.contains(#""to":"back""#))
+    }
+
     @Test func `nothing waits for a member that leaves at its stop`() throws {
         let (back, front) = try pair(back: ["--leave-on-stop"], front: disk())
         try stop(back, seenBy: front)
