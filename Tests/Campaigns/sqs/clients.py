@@ -45,7 +45,9 @@ def both_protocols(site: Site) -> None:
            ("/wA=", "base64"), "bytes that are no text")
 
     site.api(3, "/queues/limited/settings", {"attempts": 1}, "PATCH")
-    sqs.send_message(QueueUrl="limited", MessageBody="a")
+    # Any setting lets a program find the queue, and only a lease lists it.
+    equal(sqs.list_queues(QueueNamePrefix="limited").get("QueueUrls"), None, "the listed queues")
+    sqs.send_message(QueueUrl=sqs.get_queue_url(QueueName="limited")["QueueUrl"], MessageBody="a")
     handle = take(sqs, "limited")["ReceiptHandle"]
     sqs.change_message_visibility(QueueUrl="limited", ReceiptHandle=handle, VisibilityTimeout=0)
     equal(site.api(1, "/queues/limited")["dead"], 1, "dead letters by the queue's attempts")

@@ -12,9 +12,9 @@ import SQS
 
 /// Creates, finds, lists, purges and deletes queues, and reads and sets their attributes.
 ///
-/// Every name works for messages. A queue is found and listed only if it has a lease: frameworks
-/// create a queue that they do not find, and some tell their visibility timeout only then. They do
-/// that before their first send, so it works without the holders, as the send does.
+/// Every name works for messages. A queue is found if it has any setting, but listed only if it has
+/// a lease: Celery creates a queue that is not listed, and tells its visibility timeout only then.
+/// Frameworks do that before their first send, so it works without the holders, as the send does.
 struct QueueActions: Sendable {
     private static let account: String = "000000000000"
     private static let unknownSettings: String = "settings-not-known"
@@ -41,18 +41,14 @@ struct QueueActions: Sendable {
         Response(doubt: doubt) { $0.member("QueueUrl", url(of: queue)) }
     }
 
-    /// For a client that could not create the queue, any setting makes it exist.
-    private func exists(_ name: String, hasSettings: Bool, hasLease: Bool) -> Bool {
+    /// For a client that could not create the queue, any setting counts as its creation.
+    private func isCreated(_ name: String, hasSettings: Bool, hasLease: Bool) -> Bool {
         hasLease || hasSettings && signer.refusal(of: .operate, at: name) != nil
-    }
-
-    private func exists(with settings: QueueSettings?) -> Bool {
-        exists(queue, hasSettings: settings != nil, hasLease: settings?.lease != nil)
     }
 
     private var missing: SQSError {
         let message =
-            "The queue \(queue) has no lease; CreateQueue sets one, and keeps its jobs."
+            "The queue \(queue) has no settings; CreateQueue makes them, and keeps its jobs."
         return SQSError(.queueDoesNotExist, message)
     }
 
@@ -65,7 +61,8 @@ struct QueueActions: Sendable {
             let (former, isKnown) = try await client.settingsIfKnown(of: queue)
             // A change would replace settings that this node cannot see, such as a pause.
             guard isKnown else { return located(doubt: Self.unknownSettings) }
-            let isNew: Bool = !exists(with: former)
+            let isNew: Bool =
+                !isCreated(queue, hasSettings: former != nil, hasLease: former?.lease != nil)
             for (attribute, value) in wanted
             where !isNew && attribute.stored(in: former) ?? value != value {
                 let message: String =
@@ -104,7 +101,7 @@ struct QueueActions: Sendable {
     func find() -> Handling {
         .sqs(within: Self.time) {
             let (settings, isKnown) = try await client.settingsIfKnown(of: queue)
-            guard !isKnown || exists(with: settings) else { throw missing }
+            guard !isKnown || settings != nil else { throw missing }
             return located(doubt: isKnown ? nil : Self.unknownSettings)
         }
     }
@@ -113,7 +110,7 @@ struct QueueActions: Sendable {
         .sqs(within: Self.time) {
             let all: QueuesBody = try await client.count()
             let names: [String] = all.queues.filter {
-                exists(
+                isCreated(
                     $0.name,
                     hasSettings: $0.settings != nil,
                     hasLease: $0.settings?.lease != nil
