@@ -19,7 +19,7 @@ import Testing
         events: Answer = .held(Answer.stream([Self.opening]))
     ) throws -> CannedServer {
         try CannedServer { _, request in
-            if request.hasPrefix("GET /events?types=pong ") { return events }
+            if request.hasPrefix("GET /events?types=pong&peek=true ") { return events }
             if request.hasPrefix("GET /members") { return .json(Samples.twoMembers) }
             return send
         }

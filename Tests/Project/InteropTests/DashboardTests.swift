@@ -64,6 +64,21 @@ extension RealPrograms {
             return try String(contentsOf: file, encoding: .utf8)
         }
 
+        @Test func `a durable message that the page shows still waits for its reader`() throws {
+            let node = try NodeProcess.local("web1", ["--data-dir", Temporary.path()])
+            let body = #"{"to":"web1","text":"invoice","durable":true,"wait":"delivered"}"#
+            #expect(try node.ask("POST /send", body: body).status == 200)
+            let page = try BrowserPage()
+            try page.go(to: node.url)
+            try page.waits(
+                "the message",
+                until: "document.querySelector('#events')?.textContent.includes('invoice') === true"
+            )
+            // A stop stores what readers have fetched.
+            try node.stop()
+            #expect(try node.successor().ask("GET /leave/preview").body.contains(#""inbox":1"#))
+        }
+
         @Test func `of five one is stopped, and within 2 s of the member list the page shows it`()
             throws
         {

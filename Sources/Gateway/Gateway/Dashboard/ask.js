@@ -13,6 +13,11 @@ const KEEP = "pingd-token";
 let token = null;
 try { token = sessionStorage.getItem(KEEP); } catch { /* The token is then kept in memory only. */ }
 
+/* The page only looks. Without `peek`, these routes would count it as the reader for which durable
+   messages wait, and the node could delete them. */
+const peeking = path => !/^(messages|events)(\?|$)/.test(path) ? path
+  : `${path}${path.includes("?") ? "&" : "?"}peek=true`;
+
 /* Sends a request. Paths are relative, because a proxy may serve the page below a prefix. */
 const ask = async (path, { timeout = 5000, signal, headers = {}, streamed = false,
   ...rest } = {}) => {
@@ -22,7 +27,7 @@ const ask = async (path, { timeout = 5000, signal, headers = {}, streamed = fals
   signal?.addEventListener("abort", stop);
   const timer = setTimeout(() => limit.abort(new Error("The node does not respond.")), timeout);
   try {
-    const response = await fetch(path, {
+    const response = await fetch(peeking(path), {
       ...rest, cache: "no-store", credentials: "omit", redirect: "error", signal: limit.signal,
       headers: token === null ? headers : { ...headers, Authorization: `Bearer ${token}` },
     });

@@ -37,7 +37,7 @@ const run = async () => {
 };
 
 const session = async signal => {
-  const response = await ask("events?peek=true", { streamed: true, signal, timeout: 10000,
+  const response = await ask("events", { streamed: true, signal, timeout: 10000,
     headers: { Accept: "text/event-stream",
       ...(lastEvent === null ? {} : { "Last-Event-ID": lastEvent }) } });
   const aborted = new Promise((_, fail) => {

@@ -19,7 +19,8 @@ final class EventFollower {
     static let silenceLimit = Duration.seconds(40)
 
     private let client: NodeClient
-    private let target: String
+    private let query: QueryText
+    private var isPeeking: Bool
     private let silence: Duration
     private var reconnection: Reconnection
     private var reader = EventStreamReader()
@@ -28,11 +29,15 @@ final class EventFollower {
     private(set) var heardAt = ContinuousClock.now
 
     /// Begins behind `after`, or with what happens next.
+    ///
+    /// - `isReader`: whether the durable messages among the events have reached their reader, so
+    ///   that the node may delete them.
     init(
         _ client: NodeClient,
         types: [String] = [],
         names: [String] = [],
         after: UInt64? = nil,
+        isReader: Bool = false,
         reconnection: Reconnection,
         silence: Duration = silenceLimit
     ) {
@@ -40,7 +45,8 @@ final class EventFollower {
         self.client = client
         var query = QueryText(["after": after.map { "\($0)" }, "types": types])
         for name in names { query.append("name", name) }
-        target = "/events" + query.text
+        self.query = query
+        isPeeking = !isReader
         self.reconnection = reconnection
         self.silence = silence
     }
@@ -73,6 +79,10 @@ final class EventFollower {
     func advance() throws(PingctlError) -> [StreamEvent] {
         switch state {
         case .waiting(let until): if until <= .now { try connect() }
+        case .ended(.problem(let problem)) where isPeeking && problem.field == "peek":
+            // Releases before 0.4.0 lack the parameter, and keep no message for a reader anyway.
+            isPeeking = false
+            try connect()
         case .ended(let error):
             state = .waiting(until: try reconnection.fail(error, retry: reader.retry))
         case .connected(let transfer, let since, let isOpen):
@@ -82,7 +92,9 @@ final class EventFollower {
     }
 
     private func connect() throws(PingctlError) {
-        var request = client.request(target)
+        var query: QueryText = query
+        if isPeeking { query.append("peek", "true") }
+        var request = client.request("/events" + query.text)
         request.accepts = "text/event-stream"
         request.timeout = nil
         // The node prefers this field to `after`.

@@ -139,6 +139,7 @@ final class EventSource: WorkSource {
             types: events.types,
             names: events.names,
             after: bookmark.last ?? events.after,
+            isReader: true,
             reconnection: events.staying.reconnection(session.console)
         )
         waiting = try TransferPool(for: client.server)

@@ -27,6 +27,9 @@ struct EventsCommand: TableCommand {
             PINGCTL_EVENT_CAUSE is the code. The member of a message or user-event is its sender, \
             if known; that of a receipt is the recipient.
 
+            Durable messages wait in the inbox until a reader has fetched them. pingctl counts as \
+            that reader only with a command.
+
             With a command, pingctl remembers the last event that it has processed, and goes on \
             after it at the next start. If pingctl was killed while the command ran, the command \
             may get that event again. A command that fails is run again after 1s, 2s, 4s and 8s; \

@@ -21,7 +21,7 @@ struct MessagesCommand: TableCommand {
             messages.
 
             Durable messages wait in the inbox until a reader has fetched them. pingctl counts as \
-            that reader only with --after or --follow.
+            that reader only with --after, or with --follow into a pipe or a file.
 
             EXAMPLES
               pingctl messages
@@ -193,11 +193,20 @@ final class InboxReader {
         self.console = console
         place = command.after
         newest = command.newest
-        let isPeeking = !command.follow && command.after == nil
+        let isPeeking = command.after == nil && (!command.follow || console.isTerminal)
         filter = MessageFilter(key: command.key, topics: command.topic, isPeeking: isPeeking)
+        polling = Self.polling(for: command, client, of: node, console)
+    }
+
+    private static func polling(
+        for command: MessagesCommand,
+        _ client: NodeClient,
+        of node: NodeURL?,
+        _ console: Console
+    ) -> Polling {
         let following = command.staying.reconnection(console, of: node)
         let once = Reconnection(limit: .zero, complain: console.complain)
-        polling = Polling(client, command.follow ? following : once)
+        return Polling(client, command.follow ? following : once)
     }
 
     var server: NodeURL { client.server }
@@ -211,7 +220,7 @@ final class InboxReader {
         } catch .problem(let problem) where filter.isPeeking && problem.field == "peek" {
             // Releases before 0.4.0 lack the parameter, and keep no message for a reader anyway.
             filter.isPeeking = false
-            polling = Polling(client, Reconnection(limit: .zero, complain: console.complain))
+            polling = Self.polling(for: command, client, of: node, console)
             return try poll(limit: limit)
         } catch {
             throw error
