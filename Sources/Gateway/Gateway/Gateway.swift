@@ -234,7 +234,12 @@ package final class Gateway: Sendable {
         core.node?.certificates.stop()
         core.node?.proxy?.stop()
         core.dns?.stop()
-        core.feed.inboxStore?.reportUnstored()
         await core.history.save()
+    }
+
+    /// Stores the last messages; call it when the node has shut down, so that no more can come.
+    package func finishInbox(within limit: Duration) async {
+        await core.feed.finishStoring(within: limit)
+        core.feed.inboxStore?.reportUnstored()
     }
 }

@@ -175,13 +175,12 @@ struct NodeStop {
 
     // MARK: Closing
 
-    /// Gives readers the messages that are confirmed; later ones would find no reader here.
+    /// Gives readers the messages that are confirmed, and refuses those that a reader would miss.
+    ///
+    /// Their senders keep refused messages for the next process, and do not call them `sent`.
     private func finishMessages() async {
         await node.access.node.refuseMessages()
-        // The journal answers in order, so it has stored the earlier messages by then.
-        let (answers, answer) = AsyncStream<Void>.makeStream()
-        core.feed.findTrouble { _ in answer.finish() }
-        _ = await answers.next(within: Self.flushTime)
+        await core.feed.finishStoring(within: Self.flushTime)
     }
 
     /// `apiGrace` is for the requests that the node itself answers.

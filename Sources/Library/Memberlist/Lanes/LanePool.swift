@@ -153,6 +153,7 @@ final class LanePool {
             lane: lane,
             pool: self
         )
+        peer.isEnding = MemberEnding(announcedIn: member.metadata) != nil
         peers[member.name] = peer
         if !peer.lane.dialer.isPeerAlive, node.isAddressable(member) { memberDied(member.name) }
         return peer
@@ -204,6 +205,7 @@ final class LanePool {
         peer.awaitedUntil = nil
         if exchange(&peer.hasStopped, with: false) { peer.lane.dialer.forgetUnreachability() }
         peer.capability = LaneCapability(metadata: member.metadata)
+        peer.isEnding = MemberEnding(announcedIn: member.metadata) != nil
         if peer.endpoint != member.endpoint {
             // The connections to the old address are dead.
             peer.endpoint = member.endpoint

@@ -44,6 +44,8 @@ final class PeerLane: DeadlineHandler {
     var awaitedUntil: Instant?
     /// Whether new calls wait, because the member has stopped; its last connection would lose them.
     var hasStopped: Bool = false
+    /// Whether the member has announced its end.
+    var isEnding: Bool = false
     /// Until when calls wait that the member has refused because it restarts.
     var refusesUntil: Instant?
     /// Whether the member's port has refused the last dial.
@@ -86,8 +88,11 @@ final class PeerLane: DeadlineHandler {
     /// Whether no message and no call of either node is under way on the lane.
     var isIdle: Bool { hasNoWork && lane.isIdle }
 
-    /// Whether the peer's system may still lack a message.
-    var hasUnsent: Bool { messages.hasUnsent }
+    /// Whether a message becomes `sent` as soon as the peer's system has it.
+    ///
+    /// A member that ends may read it and leave it to its next process, which may come too late.
+    /// So its messages stay `queued` until it confirms them.
+    var hasUnsent: Bool { messages.hasUnsent && !isEnding && !hasStopped }
 
     func add(_ socket: LaneSocket) { sockets.append(socket) }
 

@@ -318,6 +318,7 @@ struct Daemon: Sendable {
         await leave(node, within: Self.leaveTimeout)
         await gateway.shutdown(grace: .zero)
         await node.shutdown()
+        await gateway.finishInbox(within: Self.leaveTimeout)
         logger.info("ended")
     }
 

@@ -64,6 +64,8 @@ package final class Feed: Sendable {
     let journal: JournalStore?
     package let inboxStore: InboxStore?
     private let fetches: FetchedMessages?
+    /// Whether a stream of events has been a reader of messages.
+    private let hasStreamed = Atomic(false)
 
     package convenience init(limits: FeedLimits = FeedLimits()) {
         // Microseconds make the numbers higher after a restart. They stay below 2^53, the highest
@@ -287,6 +289,18 @@ package final class Feed: Sendable {
     /// Whether this feed, not the node, acknowledges messages.
     package var acknowledgesMessages: Bool { inboxStore != nil }
 
+    /// Whether the readers would get a message from the next process, if this one took it now.
+    ///
+    /// The log of events begins empty, so that holds only for the readers of a journal's inbox.
+    package var servesReadersAfterRestart: Bool {
+        inboxStore != nil && !hasStreamed.load(ordering: .relaxed)
+    }
+
+    /// Returns when the messages that have arrived are on the disk, the disk fails, or time is up.
+    package func finishStoring(within limit: Duration) async {
+        await (ContinuousClock.now + limit).wait { inboxStore?.isStoring != true }
+    }
+
     /// Why messages cannot be stored at the moment; `nil` without trouble or without a journal.
     package var trouble: JournalError? { inboxStore?.trouble }
 
@@ -338,6 +352,9 @@ package final class Feed: Sendable {
         var messages: [UInt64] = []
         defer { noteFetch(of: messages) }
         let isNoted = !isPeeking && fetches != nil
+        if isNoted, types.contains(EventTypes(.message)) {
+            hasStreamed.store(true, ordering: .relaxed)
+        }
         return state.withLock { state in
             state.log.read(
                 from: &place,

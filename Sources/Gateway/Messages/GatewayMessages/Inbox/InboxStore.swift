@@ -126,6 +126,9 @@ package final class InboxStore: Sendable {
     /// Whether half of the room for messages without a lane is free.
     var hasRoom: Bool { state.withLock { !$0.bounded.exceeds(Self.waitingLimit / 2) } }
 
+    /// Whether messages are on their way to a disk that works.
+    var isStoring: Bool { state.withLock { $0.isBusy && $0.trouble == nil } }
+
     /// Why messages cannot be stored at the moment; `nil` if they can.
     var trouble: JournalError? { state.withLock { $0.trouble } }
 
