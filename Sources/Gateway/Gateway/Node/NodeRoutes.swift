@@ -192,6 +192,7 @@ struct LeaveRoute: Sendable {
             let end = ContinuousClock.now + timeout
             await queues.leave(within: timeout)
             queues.endWaits()
+            await queues.finishLeases()
             await queues.stepDown()
             await access.node.finishCalls(within: max(.zero, end - .now))
             await queues.retire()

@@ -36,7 +36,7 @@ package struct StopSettings: Sendable {
 /// 2. Let new connections wait in their sockets, and finish the requests that came meanwhile. If
 ///    one of them turns out to be a long transfer, serve as usual again until it has ended.
 /// 3. Close the listeners, and end at once what has no end: polls, streams and idle connections.
-/// 4. Send the last events and replies.
+/// 4. Send the last events and replies, and give back the jobs that have found no worker.
 ///
 /// For example, with a download of 20 s open, visitors are served for these 20 s, and then wait for
 /// some milliseconds of step 2 and for the start of the next process.
@@ -86,6 +86,7 @@ struct NodeStop {
         if settings.ending == .stop { await finishMessages() }
         await closeListeners(grace: hasLeft ? .zero : settings.shortGrace, finishing: firstNew...)
         await node.eventsAndQueries.finish()
+        await node.queues.finishLeases()
         await node.access.node.finishCalls(within: Self.flushTime)
         await node.queues.retire()
     }

@@ -17,8 +17,6 @@ final class HolderCalls: Sendable {
         let start: Instant
         /// Whether another member may be asked if this one falls silent.
         let hasAlternative: Bool
-        /// Whether it is a lease that waits for jobs.
-        let waits: Bool
         let giveUp: @Sendable () -> Void
     }
 
@@ -30,6 +28,8 @@ final class HolderCalls: Sendable {
 
     /// How long a holder may take that is suspect, or that no lane reaches.
     private static let doubtfulTimeout: Duration = .milliseconds(500)
+    /// How long a holder may take to end a lease that no worker wants any more.
+    private static let endTimeout: Duration = .seconds(1)
     /// Leases that wait at one holder, of the 1,024 calls that a lane carries.
     private static let leaseLimit: Int = 512
 
@@ -40,7 +40,6 @@ final class HolderCalls: Sendable {
     private let probeAlarm = Alarm()
     private let pending = Mutex<[String: Pending]>([:])
     private let lastCall = Atomic<UInt64>(0)
-    private let hasEnded = Atomic(false)
     private let alarm = Alarm()
 
     init(_ access: NodeAccess, _ directory: HolderDirectory, _ driver: JobDriver?) {
@@ -48,9 +47,6 @@ final class HolderCalls: Sendable {
         self.directory = directory
         self.driver = driver
     }
-
-    /// Whether `endLeases` was called.
-    var areLeasesEnded: Bool { hasEnded.load(ordering: .acquiring) }
 
     /// Whether the workers of further queues must poll, so that the lane has room for other calls.
     func isCrowded(_ member: String) -> Bool {
@@ -68,7 +64,12 @@ final class HolderCalls: Sendable {
         let start: Instant = MonotonicClock.now
         holders.withLock { $0.beginRequest(to: member, at: start) }
         probe(at: start + QueueBudget.probePause)
-        let reply: QueueReply = await call(member, request, hasAlternative: hasAlternative)
+        let reply: QueueReply =
+            if case .lease = request.action {
+                await lease(member, request, hasAlternative: hasAlternative)
+            } else {
+                await call(member, request, hasAlternative: hasAlternative)
+            }
         holders.withLock { $0.endRequest(to: member, with: reply, at: MonotonicClock.now) }
         return reply
     }
@@ -76,6 +77,46 @@ final class HolderCalls: Sendable {
     /// The request in the form that the member reads.
     private func bytes(of request: QueueRequest, for member: String) -> [UInt8] {
         request.bytes(in: directory.view?.members.form(of: member) ?? .second)
+    }
+
+    /// Reads the reply also if the task is cancelled, since jobs may be on their way in it.
+    ///
+    /// A cancelled call would drop them: they would run for their whole lease without a worker, and
+    /// lose an attempt. So the holder is asked to end the wait, and the caller gives them back.
+    private func lease(_ member: String, _ request: QueueRequest, hasAlternative: Bool) async
+        -> QueueReply
+    {
+        guard !Task.isCancelled else { return .later }
+        let reply = Task { await call(member, request, hasAlternative: hasAlternative) }
+        return await withTaskCancellationHandler {
+            await reply.value
+        } onCancel: {
+            if request.wait > .zero {
+                Task { await endWait(for: reply, in: request.queue, at: member) }
+            }
+        }
+    }
+
+    /// Cancels the call only if the holder is silent, or has 0.7.0 or an earlier release.
+    private func endWait(for reply: Task<QueueReply, Never>, in queue: String, at member: String)
+        async
+    {
+        let end = ContinuousClock.now + Self.endTimeout
+        // The request to end may overtake the lease, so it is repeated.
+        while .now < end {
+            do throws(CallError) {
+                _ = try await access.call(
+                    .endWait,
+                    of: member,
+                    body: Array(queue.utf8),
+                    within: end - .now
+                )
+            } catch {
+                if case .unknownMethod = error { break }
+            }
+            if await reply.value(within: HolderSearch.retryPause) != nil { return }
+        }
+        reply.cancel()
     }
 
     private func call(_ member: String, _ request: QueueRequest, hasAlternative: Bool) async
@@ -92,15 +133,8 @@ final class HolderCalls: Sendable {
                 within: request.wait + QueueBudget.request
             ) { [self] giveUp in
                 let now = MonotonicClock.now
-                let call = Call(
-                    start: now,
-                    hasAlternative: hasAlternative,
-                    waits: isLease && request.wait > .zero,
-                    giveUp: giveUp
-                )
+                let call = Call(start: now, hasAlternative: hasAlternative, giveUp: giveUp)
                 set(call, number, to: member, isLease: isLease)
-                // The call was not listed yet when the others were ended.
-                if call.waits && areLeasesEnded { giveUp() }
                 watch(after: now)
             }
             return QueueReply.read(reply) ?? .failed
@@ -182,13 +216,6 @@ final class HolderCalls: Sendable {
         probe(at: now + QueueBudget.probePause)
         guard !isAnswered, let calls = pending.withLock({ $0[member] }) else { return }
         for call in [calls.leases.values, calls.others.values].joined() where call.hasAlternative {
-            call.giveUp()
-        }
-    }
-
-    func endLeases() {
-        hasEnded.store(true, ordering: .releasing)
-        for call in pending.withLock({ $0.values.flatMap(\.leases.values) }) where call.waits {
             call.giveUp()
         }
     }

@@ -12,14 +12,20 @@ import Synchronization
 struct HolderMailbox: Sendable {
     typealias Waiter = CheckedContinuation<Holder.Output?, Never>
 
+    /// Another member's request for jobs.
+    struct Leaser: Equatable, Sendable {
+        let member: String
+        let queue: String
+        let waits: Bool
+    }
+
     /// Bytes of the inputs of one transaction; a single input may have more.
     private static let stepBytes: Int = 2 << 20
 
     private(set) var run: UInt64
     private(set) var health = DiskHealth()
     var waiters: [Holder.Ticket: Waiter] = [:]
-    /// The other members whose workers wait for jobs here.
-    var leasers: [Holder.Ticket: String] = [:]
+    var leasers: [Holder.Ticket: Leaser] = [:]
     var isWorking: Bool = false
     /// Whether another transaction must follow, also without inputs.
     var isWoken: Bool = false

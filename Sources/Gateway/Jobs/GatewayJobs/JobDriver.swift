@@ -23,6 +23,8 @@ final class JobDriver: Sendable {
         case diskIsFull
     }
 
+    private typealias Leaser = HolderMailbox.Leaser
+
     private struct Step: Sendable {
         var outputs: [Holder.Output] = []
         /// The time until the holder's next deadline.
@@ -82,8 +84,11 @@ final class JobDriver: Sendable {
             }
             return reply ?? .failed
         }
-        let leaser: String? = if case .lease = request.action { caller } else { nil }
-        if let leaser { mailbox.withLock { $0.sight(leaser) } }
+        var leaser: Leaser?
+        if let caller, case .lease = request.action {
+            leaser = Leaser(member: caller, queue: request.queue, waits: request.wait > .zero)
+            mailbox.withLock { $0.sight(caller) }
+        }
         guard case .reply(let reply, _) = await output(to: leaser, for: { .request(request, $0) })
         else { return .failed }
         if case .refused(.diskFull, _) = reply { tell(.diskIsFull) }
@@ -109,6 +114,14 @@ final class JobDriver: Sendable {
     /// Sends the waiting workers away, and refuses further ones.
     func endWaits() { if directory.view != nil { post(.stop(refusesAll: false)) } }
 
+    /// Answers the member's waiting request for jobs with none, unless it has its reply already.
+    func endWait(of member: String, in queue: String) {
+        let leaser = Leaser(member: member, queue: queue, waits: true)
+        for ticket in mailbox.withLock({ $0.leasers.filter { $1 == leaser }.keys }) {
+            cancel(ticket, with: .reply(.leased([]), to: ticket))
+        }
+    }
+
     /// Has clients ask other members; returns when no further change of theirs can follow.
     func stop() async {
         post(.stop(refusesAll: true))
@@ -126,7 +139,7 @@ final class JobDriver: Sendable {
 
     /// A job that went to a frozen member would lie there until the end of its lease.
     private func dismissSilentLeasers() {
-        let leasers: [Holder.Ticket: String] = mailbox.withLock(\.leasers)
+        let leasers: [Holder.Ticket: String] = mailbox.withLock(\.leasers).mapValues(\.member)
         let silent = Set(leasers.values).filter {
             (try? access.roster.member(named: $0))?.state != .alive
         }
@@ -134,7 +147,7 @@ final class JobDriver: Sendable {
     }
 
     /// Returns the holder's output for the ticket; `nil` after a failure or a cancellation.
-    private func output(to leaser: String? = nil, for input: (Holder.Ticket) -> Holder.Input) async
+    private func output(to leaser: Leaser? = nil, for input: (Holder.Ticket) -> Holder.Input) async
         -> Holder.Output?
     {
         let ticket: Holder.Ticket = mailbox.withLock { $0.nextTicket() }
@@ -153,8 +166,8 @@ final class JobDriver: Sendable {
         }
     }
 
-    private func cancel(_ ticket: Holder.Ticket) {
-        resume(ticket, with: nil)
+    private func cancel(_ ticket: Holder.Ticket, with output: Holder.Output? = nil) {
+        resume(ticket, with: output)
         post(.cancel(ticket))
     }
 

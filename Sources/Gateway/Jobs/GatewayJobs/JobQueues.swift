@@ -9,13 +9,14 @@ import JobQueue
 package import Journal
 package import Logging
 import Memberlist
+import Reactor
 import Synchronization
 
 /// A node's part in the cluster's job queues (docs/api/queues.md), from its start to its stop.
 package final class JobQueues: NodeFeature {
     /// What the steps of a leave take at most, beside the time for handing over.
     package static let retireTimeout: Duration =
-        flushTimeout + OwnJobTag.timeout * 2 + journalTimeout * 3
+        flushTimeout * 2 + OwnJobTag.timeout * 2 + journalTimeout * 3
 
     private static let journalTimeout: Duration = .milliseconds(500)
     private static let flushTimeout: Duration = .seconds(2)
@@ -80,6 +81,7 @@ package final class JobQueues: NodeFeature {
 
     package func add(to methods: inout PeerMethods) {
         methods.on(.queue, answerRequest)
+        methods.on(.endWait, endWait)
         methods.on(.jobSync, answerSync)
     }
 
@@ -91,6 +93,11 @@ package final class JobQueues: NodeFeature {
             QueueName.isValid(request.queue) || request.action == .count
         else { throw .failed("The request is malformed.") }
         return await driver.ask(request, for: call.caller).bytes(in: request.form)
+    }
+
+    private func endWait(_ queue: [UInt8], _ call: CallRequest) -> [UInt8] {
+        driver?.endWait(of: call.caller, in: String(decoding: queue, as: UTF8.self))
+        return []
     }
 
     private func answerSync(_ body: [UInt8], _ call: CallRequest) async throws(CallError) -> [UInt8]
@@ -216,6 +223,11 @@ package final class JobQueues: NodeFeature {
     package func endWaits() {
         client.endWaits()
         driver?.endWaits()
+    }
+
+    /// Returns when the jobs that were on their way to those workers are back at their holders.
+    package func finishLeases() async {
+        await (ContinuousClock.now + Self.flushTimeout).wait { client.hasFinishedLeases }
     }
 
     /// Refuses clients, sends the last changes, and tells the cluster if jobs stay on the disk.

@@ -2,15 +2,18 @@
 
 import GatewayRequests
 import JobQueue
+import Synchronization
 
 /// Brings acknowledgements and other changes of leases to the primaries of their jobs.
-struct LeaseChanger: Sendable {
+final class LeaseChanger: Sendable {
     /// The first outcome for each token of a request, and the holder that has given it.
     private typealias Outcomes = Result<([JobRequests.Outcome], member: String), Problem>
 
     private let search: HolderSearch
     /// By the bytes of the request without its tokens.
     private let shared: SharedCalls<[UInt8], QueueRequest, Outcomes>
+    /// The calls of `giveBack` that have not ended.
+    private let givingBack = Atomic<Int>(0)
 
     init(_ search: HolderSearch) {
         self.search = search
@@ -80,8 +83,15 @@ struct LeaseChanger: Sendable {
 
     /// Ends leases that have reached no worker, so that their jobs lose no time and no attempt.
     func giveBack(_ tokens: [LeaseToken], to queue: String) {
-        if !tokens.isEmpty { Task { try? await change(.giveBack(tokens), in: queue) } }
+        guard !tokens.isEmpty else { return }
+        givingBack.add(1, ordering: .relaxed)
+        Task {
+            _ = try? await change(.giveBack(tokens), in: queue)
+            givingBack.subtract(1, ordering: .releasing)
+        }
     }
+
+    var isGivingBack: Bool { givingBack.load(ordering: .acquiring) > 0 }
 }
 
 extension QueueReply {

@@ -40,7 +40,7 @@ struct LeaseSource: Sendable {
         }
         if let jobs = try await searchStranded(wanted) { return jobs }
         let jobs: Jobs = try await leaseAtHolders(wanted)
-        guard jobs.isEmpty, !calls.areLeasesEnded else { return jobs }
+        guard jobs.isEmpty else { return jobs }
         return try await searchStranded(wanted) ?? []
     }
 
@@ -96,7 +96,7 @@ struct LeaseSource: Sendable {
         let request = QueueRequest(.lease(wanted.all), in: wanted.queue)
         // "No jobs" is true only if a holder has said so.
         var silentSince = ContinuousClock.now
-        while wanted.wait == .zero || !calls.areLeasesEnded {
+        while true {
             let members = try search.view().members
             let silent: Set<String> = calls.silent
             let asked = members.route(
@@ -136,7 +136,6 @@ struct LeaseSource: Sendable {
                 throw .holderUnavailable(asked)
             }
         }
-        return []
     }
 }
 

@@ -85,10 +85,10 @@ package final class QueueClient: Sendable {
     }
 
     /// Ends the waits of workers; their further requests get only the jobs that are there.
-    func endWaits() {
-        workers.endWaits()
-        calls.endLeases()
-    }
+    func endWaits() { workers.endWaits() }
+
+    /// Whether no call may still bring jobs, and no job is being given back.
+    var hasFinishedLeases: Bool { workers.isIdle && !changer.isGivingBack }
 
     // MARK: Operators
 

@@ -29,6 +29,9 @@ final class WorkerLines: Sendable {
 
     init(_ source: LeaseSource) { self.source = source }
 
+    /// Whether no call is open; the jobs that a call has brought in vain are being given back.
+    var isIdle: Bool { state.withLock(\.lines.isEmpty) }
+
     /// Returns no jobs after the wait, and at once if the task is cancelled.
     func lease(_ wanted: JobDemand, from queue: String) async throws(Problem) -> Jobs {
         let number: PollLine.Number = lastNumber.add(1, ordering: .relaxed).newValue

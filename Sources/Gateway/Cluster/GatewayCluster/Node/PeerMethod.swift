@@ -29,6 +29,7 @@ package enum PeerMethod: String, CaseIterable {
     case tombstones = "pingd.tombstones"
     case keys = "pingd.keys"
     case queue = "pingd.queue"
+    case endWait = "pingd.end-wait"
     case jobSync = "pingd.job-sync"
     case certificates = "pingd.certificates"
     /// The response of `GET /self`; any client that may call can ask for it.
@@ -69,6 +70,7 @@ package enum PeerMethod: String, CaseIterable {
         case .keys: Rules(bodyLimit: 128, replyLimit: 16 << 10, permission: .operate)
         // Each has room for its most payloads, and for the rest of its most jobs.
         case .queue: Rules(bodyLimit: 5 << 20, replyLimit: 5 << 20)
+        case .endWait: Rules(bodyLimit: 1_024, replyLimit: 1_024)
         case .jobSync: Rules(bodyLimit: 8 << 20, replyLimit: 6 << 20)
         // Each has room for the entries of 10,000 hosts that fail.
         case .certificates: Rules(bodyLimit: 24 << 20, replyLimit: 24 << 20)
