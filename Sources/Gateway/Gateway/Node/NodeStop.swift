@@ -18,8 +18,16 @@ package struct StopSettings: Sendable {
     let grace: Duration
     /// How long other requests to the API, and exchanges on forwarded connections, may take.
     let shortGrace: Duration
+    /// Asks the supervisor for more time, while the handover of jobs makes progress.
+    let extend: @Sendable () -> Void
 
-    package init(_ ending: MemberEnding, grace: Duration, shortGrace: Duration) {
+    package init(
+        _ ending: MemberEnding,
+        grace: Duration,
+        shortGrace: Duration,
+        extend: @escaping @Sendable () -> Void
+    ) {
+        self.extend = extend
         self.ending = ending
         self.grace = grace
         self.shortGrace = shortGrace
@@ -32,7 +40,8 @@ package struct StopSettings: Sendable {
 /// then waits for a download is away for as long as that takes. And a node that leaves first
 /// accepts work that it can no longer do. The order avoids both:
 ///
-/// 1. Announce the stop, and serve as usual until the requests that were open have ended.
+/// 1. Announce the stop, and serve as usual until the requests that were open have ended. A node
+///    that retires then hands its jobs over.
 /// 2. Let new connections wait in their sockets, and finish the requests that came meanwhile. If
 ///    one of them turns out to be a long transfer, serve as usual again until it has ended.
 /// 3. Close the listeners, and end at once what has no end: polls, streams and idle connections.
@@ -71,7 +80,7 @@ struct NodeStop {
         await announcement
         var isIdle: Bool = false
         if !hasLeft {
-            if settings.ending == .leave { await node.queues.leave(within: settings.shortGrace) }
+            if settings.ending == .leave { await node.queues.leave(whenAdvancing: settings.extend) }
             await node.queues.stepDown()
             isIdle = await pauseUntilIdle(until: end)
         }
@@ -180,6 +189,7 @@ struct NodeStop {
     ///
     /// Their senders keep refused messages for the next process, and do not call them `sent`.
     private func finishMessages() async {
+        guard !core.feed.servesReadersAfterRestart else { return }
         await node.access.node.refuseMessages()
         await core.feed.finishStoring(within: Self.flushTime)
     }

@@ -21,6 +21,8 @@ package final class JobQueues: NodeFeature {
     private static let journalTimeout: Duration = .milliseconds(500)
     private static let flushTimeout: Duration = .seconds(2)
     private static let copyTimeout: Duration = .seconds(1)
+    /// How long a handover may make no progress; a call that copies jobs is given up in half that.
+    private static let stallTimeout: Duration = QueueBudget.call * 2
     private static let pollInterval: Duration = .milliseconds(20)
 
     package let watch: QueueWatch
@@ -29,6 +31,9 @@ package final class JobQueues: NodeFeature {
     private let tag: OwnJobTag?
     private let reporter: HolderReporter?
     private let admission: AccessControl
+    private let logger: Logger
+    /// Whether the node ends for good.
+    private let isLeaving = Atomic(false)
     private let isRetiring = Atomic(false)
     private var driver: JobDriver? { client.driver }
 
@@ -42,6 +47,7 @@ package final class JobQueues: NodeFeature {
         logger: Logger
     ) {
         self.admission = admission
+        self.logger = logger
         let directory = HolderDirectory(access.roster, ownRun: journal == nil ? nil : first?.run)
         var driver: JobDriver?
         if let journal, let first {
@@ -129,7 +135,7 @@ package final class JobQueues: NodeFeature {
             guard driver != nil else { throw .noDiskForJobs }
             _ = try client.view()
             try await announce(.draining)
-            await handOver(within: timeout)
+            await wait(atMost: timeout, until: isHandedOver)
             return try await holdingResponse()
         }
     }
@@ -160,15 +166,13 @@ package final class JobQueues: NodeFeature {
 
     private var otherHolders: Int { client.directory.otherHolders }
 
-    /// Waits until the other holders have all that they can take.
-    private func handOver(within timeout: Duration) async {
-        await wait(atMost: timeout) { held in
-            // Beside a single holder, this node stays the second disk.
-            switch otherHolders {
-            case 0: true
-            case 1: held.own == 0 && held.withoutOtherHolder == 0 && held.isFlushed && held.isSwept
-            default: held.jobs == 0 && held.isFlushed && held.isSwept
-            }
+    /// Whether the other holders have all that they can take.
+    private func isHandedOver(_ held: JobHoldings) -> Bool {
+        // Beside a single holder, this node stays the second disk.
+        switch otherHolders {
+        case 0: true
+        case 1: held.own == 0 && held.withoutOtherHolder == 0 && held.isFlushed && held.isSwept
+        default: held.jobs == 0 && held.isFlushed && held.isSwept
         }
     }
 
@@ -208,10 +212,35 @@ package final class JobQueues: NodeFeature {
     }
 
     /// Hands the node's jobs over, before it leaves for good.
-    package func leave(within timeout: Duration) async {
-        guard otherHolders > 0, await holdings()?.isEmpty != true else { return }
+    ///
+    /// It goes on as long as jobs move, but not beyond `timeout`.
+    ///
+    /// - `whenAdvancing`: runs at most once a second while they do.
+    package func leave(within timeout: Duration? = nil, whenAdvancing: () -> Void = {}) async {
+        isLeaving.store(true, ordering: .releasing)
+        guard driver != nil, otherHolders > 0 || awaitsHolder else { return }
+        // Also with an empty disk: another node that leaves would choose this one for its jobs.
         try? await announce(.draining)
-        await handOver(within: timeout)
+        if let jobs = await holdings()?.jobs, jobs > 0 {
+            logger.info("handing jobs over", metadata: ["count": "\(jobs)"])
+        }
+        let end: ContinuousClock.Instant? = timeout.map { .now + $0 }
+        var progress = HandoverProgress()
+        while case let stall = progress.latest + Self.stallTimeout, .now < min(stall, end ?? stall)
+        {
+            if let held = await holdings() {
+                if isHandedOver(held), otherHolders > 0 || held.isEmpty || !awaitsHolder { return }
+                if progress.note(held) { whenAdvancing() }
+            }
+            try? await Task.sleep(for: Self.pollInterval)
+        }
+    }
+
+    /// Whether a member with a disk is away only for a restart.
+    private var awaitsHolder: Bool {
+        client.directory.view?.members.members.contains { name, member in
+            member.holderState == .away && client.access.roster.isRestarting(name)
+        } == true
     }
 
     /// Lets other holders take over, while this node's clients are still served.
@@ -242,8 +271,40 @@ package final class JobQueues: NodeFeature {
         await wait(atMost: end - .now, until: \.isFlushed)
         driver.retire()
         let held = await holdings()
-        // The second copies that a drain has left here hide no job from the others.
-        let isDrained = tag?.wanted == .draining && held?.onlyHere == 0
-        if held?.jobs != 0, !isDrained { try? await announce(.stopped) }
+        // The second copies that a drain has left here hide no job from the others. A copy at
+        // another drained member does not count: that member may be leaving in the same belief.
+        let isDrained = tag?.wanted == .draining && held?.withoutOtherHolder == 0
+        guard held?.jobs != 0, !isDrained else { return }
+        if isLeaving.load(ordering: .acquiring) {
+            logger.error(
+                "the node leaves with jobs that no other holder has",
+                metadata: [
+                    "count": "\(held.map { "\($0.withoutOtherHolder)" } ?? "not known")",
+                    "advice": "keep its --data-dir, and start it again to hand them over",
+                ]
+            )
+        }
+        try? await announce(.stopped)
+    }
+}
+
+/// Tells from a node's holdings whether its jobs still move to other holders.
+///
+/// Only a new low counts, so that a member that comes and goes cannot keep a handover alive.
+private struct HandoverProgress {
+    /// When progress was last noted.
+    private(set) var latest = ContinuousClock.now
+    private var mostCalls: Int = 0
+    private var fewestJobs: Int = .max
+
+    /// Returns whether there is progress to tell, at most once a second.
+    mutating func note(_ held: JobHoldings) -> Bool {
+        let jobs: Int = held.jobs + held.own
+        guard .now - latest >= .seconds(1), held.copyingCalls > mostCalls || jobs < fewestJobs
+        else { return false }
+        latest = .now
+        mostCalls = held.copyingCalls
+        fewestJobs = min(jobs, fewestJobs)
+        return true
     }
 }

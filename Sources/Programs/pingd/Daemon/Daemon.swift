@@ -313,8 +313,12 @@ struct Daemon: Sendable {
             settings.leavesOnStop || node.readiness.isLeaving ? .leave : .stop
         supervisor.stopping(ending == .stop ? "stopping" : "leaving the cluster")
         // Requests that come during the stop, and those of its last moment, get the grace too.
-        supervisor.extendTimeout(by: gateway.visitorDelay + grace * 6 + Self.leaveTimeout * 4)
-        await gateway.stop(StopSettings(ending, grace: grace, shortGrace: settings.streamTimeout))
+        let time: Duration = gateway.visitorDelay + grace * 6 + Self.leaveTimeout * 4
+        let extend: @Sendable () -> Void = { supervisor.extendTimeout(by: time) }
+        extend()
+        await gateway.stop(
+            StopSettings(ending, grace: grace, shortGrace: settings.streamTimeout, extend: extend)
+        )
         await leave(node, within: Self.leaveTimeout)
         await gateway.shutdown(grace: .zero)
         await node.shutdown()

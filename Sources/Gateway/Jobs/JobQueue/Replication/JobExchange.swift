@@ -25,6 +25,7 @@ package struct JobExchange: Sendable {
         var jobs: [Job] = []
         /// Whether a job is not one of those that the member is known to lack.
         var hasNews: Bool = false
+        var hasContents: Bool = false
         var questions: [JobSyncCall.Question] = []
         /// The start of the sweep, if that was over and the call has all that was unsent.
         var completedSweep: Instant?
@@ -39,6 +40,8 @@ package struct JobExchange: Sendable {
     }
 
     package private(set) var nextDeadline: Instant?
+    /// The calls whose contents another member has stored; it grows while a backlog moves.
+    private(set) var copyingCalls: Int = 0
     private var replica: Replica
     private var peers: [String: Peer] = [:]
     /// The jobs of one call, and of one step through the table.
@@ -231,6 +234,7 @@ package struct JobExchange: Sendable {
             bytes += entry.contentBytes + record.job.history.errorBytes * record.job.count
             sent.jobs.append(record.job)
             sent.hasNews = sent.hasNews || !isLacking
+            sent.hasContents = sent.hasContents || contents != nil
             call.entries.append(entry)
         }
         call.primaries = members.newestRuns(of: Set(sent.jobs.lazy.map(\.primary)).union([member]))
@@ -288,6 +292,7 @@ package struct JobExchange: Sendable {
         for (sent, answer) in answers {
             copied += try replica.take(answer, to: sent, from: (member, reply.run), &table, at: now)
         }
+        if call.hasContents, !reply.isFull, !copied.isEmpty { copyingCalls += 1 }
         return copied
     }
 

@@ -389,6 +389,7 @@ package struct Holder: Sendable {
 
     package func holdings(_ tally: JobTally) -> JobHoldings {
         var holdings = exchange.requests.holdings(tally)
+        holdings.copyingCalls = exchange.copyingCalls
         holdings.isFlushed = exchange.isFlushed(tally)
         holdings.isSwept = exchange.hasSwept || tally.isEmpty
         return holdings

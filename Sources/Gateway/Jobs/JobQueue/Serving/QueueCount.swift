@@ -51,8 +51,10 @@ package struct JobHoldings: Equatable, Sendable {
     package var own: Int = 0
     /// The jobs that no other reachable member has.
     package var onlyHere: Int = 0
-    /// Those, and the jobs whose other copies are all on disks that are being drained too.
+    /// The jobs that no reachable member has confirmed, apart from those that are drained too.
     package var withoutOtherHolder: Int = 0
+    /// See `JobExchange.copyingCalls`.
+    package var copyingCalls: Int = 0
     /// See `JobExchange.isFlushed`.
     package var isFlushed: Bool = true
     /// Whether every record was looked at since the members last changed.
@@ -116,7 +118,9 @@ extension JobRequests {
             holdings.jobs += group.jobs
             holdings.own += group.primary == replica.name ? group.jobs : 0
             holdings.onlyHere += isOnlyHere(group) ? group.jobs : 0
-            let isHeld: Bool = confirmedPartners(of: group).contains { $0.holderState != .draining }
+            let isHeld: Bool = confirmedPartners(of: group).contains {
+                $0.run != nil && replica.members.members[$0.member]?.holderState != .draining
+            }
             holdings.withoutOtherHolder += isHeld ? 0 : group.jobs
         }
         return holdings
@@ -130,11 +134,9 @@ extension JobRequests {
     /// has confirmed it.
     ///
     /// The copy at a forgotten member does not count either.
-    private func confirmedPartners(of group: JobTally.Group) -> [QueueMember] {
-        reachablePartners(of: group).compactMap { partner in
-            replica.members.members[partner.member].flatMap { member in
-                partner.run.map { $0 < member.run } == true ? nil : member
-            }
+    private func confirmedPartners(of group: JobTally.Group) -> [JobTally.Partner] {
+        reachablePartners(of: group).filter { partner in
+            replica.members.members[partner.member].map { partner.run ?? $0.run >= $0.run } == true
         }
     }
 
