@@ -19,6 +19,10 @@ is then the first holder of a further queue with steady clients. The run fails i
 for over 10 s, or if its job is lost, changed, early or 20 s late, or is repeated by a holder that
 was frozen or whose disk hung.
 
+Such a run also has reboot_for_a_minute, and retire_holders, which ends both holders of a backlog
+with leave-on-stop. It fails if a plain message that got 200 is missing, or if a job stays on a
+retired host or reaches none of the workers that poll there.
+
 Every run fails if a confirmed order has no row or two; if a request or job fails that the
 guarantees cover; if the doctor is well while requests fail, or is not well after the repair; if a
 node's status is well 15 s after visitors are affected or 90 s after jobs are, or warns during

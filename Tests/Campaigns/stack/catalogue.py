@@ -37,6 +37,7 @@ from stack.actions import (
     stop_shop,
     update_so_that_none_starts,
 )
+from stack.departures import DEPARTURES
 from stack.guide import DATABASE, MONITOR
 from stack.hosts import NAMES
 from stack.illnesses import ILLNESSES
@@ -45,7 +46,7 @@ from stack.restarts import restart, upgrade
 
 
 def is_fault(action: Action) -> bool:
-    return (action in dict(FAULTS + ILLNESSES)
+    return (action in dict(FAULTS + LONG_FAULTS)
             or action in (deploy_what_cannot_start, lose_copies, lose_jobs))
 
 
@@ -75,6 +76,8 @@ FAULTS: list[tuple[Action, list[str]]] = [
       for names in (WEBS, WORKERS)),
 ]
 ACTIONS = PLANNED + FAULTS
+# What a short run has no time for.
+LONG_FAULTS = ILLNESSES + DEPARTURES
 # Every run begins with the rest of the guide and three faults, however slow the machine is.
 OPENING: list[tuple[Action, str]] = [
     (deploy, "web1"), (rotate_keys, "web1"),

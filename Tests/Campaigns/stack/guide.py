@@ -16,10 +16,13 @@ from lab import REPOSITORY
 from lab.network import Network
 from stack.hosts import NAMES, SITE, Host, expect
 from stack.packages import Packages
+from stack.steady import ask
 
 PAGE = (REPOSITORY / "docs/guide.md").read_text()
 DATABASE, MONITOR = "back1", "back2"
 SQS = "127.0.0.1:9324"
+# A page of GET /messages.
+PAGE_MESSAGES = 1_000
 
 
 def blocks(heading: str) -> list[tuple[list[str], str]]:
@@ -112,6 +115,16 @@ class Stack:
         queue = self.get(host, "/queues/orders")
         return {} if queue.get("notKnown") else queue
 
+    def inbox(self, host: Host, topic: str) -> list[str]:
+        """The texts of a topic's messages. Raises if the node does not answer."""
+        texts: list[str] = []
+        page: Any = {"next": 1}
+        while (page := json.loads(ask((host.address, 8946), (
+                f"/messages?topic={topic}&limit={PAGE_MESSAGES}&after={page['next'] - 1}"
+                ), None, self.credentials)))["messages"]:
+            texts += [message["text"] for message in page["messages"]]
+        return texts
+
     def sql(self, statement: str) -> list[str]:
         return self.hosts[DATABASE].run(
             f"runuser -u postgres -- psql -At shop -c \"{statement}\"").splitlines()
@@ -120,11 +133,11 @@ class Stack:
         return self.get(self.hosts[MONITOR], f"/api/v1/{path}", 9090).get("data", {})
 
     def expect_monitoring(self) -> None:
-        ask = self.prometheus
-        expect("Prometheus to load the rules", lambda: ask("rules").get("groups"))
+        query = self.prometheus
+        expect("Prometheus to load the rules", lambda: query("rules").get("groups"))
         expect("Prometheus to scrape every member", lambda: set(NAMES) == {
             series["metric"]["instance"]
-            for series in ask("query?query=max_over_time(up[1h])==1").get("result", [])})
+            for series in query("query?query=max_over_time(up[1h])==1").get("result", [])})
 
     def close(self) -> None:
         for host in self.hosts.values():

@@ -13,9 +13,8 @@ from lab.campaign import chosen
 from lab.workspace import workspace
 from stack import earlier
 from stack.actions import Action, start_pulses
-from stack.catalogue import ACTIONS, OPENING, is_fault, is_quiet
+from stack.catalogue import ACTIONS, LONG_FAULTS, OPENING, is_fault, is_quiet
 from stack.guide import Stack
-from stack.illnesses import ILLNESSES
 from stack.losses import lose_copies, lose_jobs
 from stack.trial import Trial
 from stack.visitors import Entrance
@@ -46,7 +45,7 @@ def plan(options: argparse.Namespace, end: float) -> Iterator[tuple[Action, str]
     if options.plant_loss:
         yield lose_jobs, "back2"
     chance = random.Random(options.seed)
-    actions = [one for one in ACTIONS + (ILLNESSES if is_long(options) else [])
+    actions = [one for one in ACTIONS + (LONG_FAULTS if is_long(options) else [])
                if is_wanted(one[0]) and (not options.only or one[0].__name__ in options.only)]
     while actions:
         for action, names in chance.sample(actions, len(actions)):
@@ -82,7 +81,7 @@ def run_trial(stack: Stack, options: argparse.Namespace) -> None:
 
 
 def run(options: argparse.Namespace) -> None:
-    chosen(options.only, sorted({action.__name__ for action, _ in ACTIONS + ILLNESSES}))
+    chosen(options.only, sorted({action.__name__ for action, _ in ACTIONS + LONG_FAULTS}))
     os.umask(0o022)
     with workspace("stack") as space, contextlib.closing(
             Stack(space.folder, options.programs, options.upgrade_from, is_long(options))) as stack:

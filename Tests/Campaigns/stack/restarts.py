@@ -5,7 +5,6 @@ import contextlib
 import json
 import time
 from functools import partial
-from typing import Any
 
 from lab.waiting import Broken
 from stack.applications import Celery, Pool, Programs
@@ -20,8 +19,6 @@ from stack.trial import Trial, refuse
 # Between a client's requests. Tasks come no faster than one of Celery's workers takes them.
 PAUSE_SECONDS, TASK_PAUSE_SECONDS = 0.1, 0.25
 METHOD, TASK = "repeat", "Celery task"
-# A page of GET /messages.
-PAGE_MESSAGES = 1_000
 
 
 def restart(trial: Trial, host: Host) -> None:
@@ -111,15 +108,6 @@ class Load:
         expect("each client to be served", lambda: self.clients.have_all_succeeded(since=now))
         expect("a task at each of Celery's workers", lambda: self.have_workers_run(since=now))
 
-    def inbox(self, host: Host) -> list[str]:
-        texts: list[str] = []
-        page: Any = {"next": 1}
-        while (page := json.loads(self.ask(host, (
-                f"/messages?topic={self.topic}&limit={PAGE_MESSAGES}&after={page['next'] - 1}"
-                ))))["messages"]:
-            texts += [message["text"] for message in page["messages"]]
-        return texts
-
     def have_tasks_ended(self, celery: Celery) -> bool:
         queue = self.stack.get(self.peer, f"/queues/{celery.queue}")
         return not queue.get("notKnown") and queue.get("waiting") == queue.get("running") == 0
@@ -130,7 +118,8 @@ class Load:
         for one in self.host, self.peer:
             expect(f"the outbox of {one.name} to be empty",
                    lambda one=one: self.stack.get(one, "/outbox").get("recipients") == [])
-        self.seen.inboxes = {name: self.inbox(one) for name, one in self.stack.hosts.items()}
+        self.seen.inboxes = {name: self.stack.inbox(one, self.topic)
+                             for name, one in self.stack.hosts.items()}
         if self.celery:
             expect("Celery's queue to be empty", partial(self.have_tasks_ended, self.celery))
             self.seen.runs = self.celery.runs()
