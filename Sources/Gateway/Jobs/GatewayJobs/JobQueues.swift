@@ -21,8 +21,6 @@ package final class JobQueues: NodeFeature {
     private static let journalTimeout: Duration = .milliseconds(500)
     private static let flushTimeout: Duration = .seconds(2)
     private static let copyTimeout: Duration = .seconds(1)
-    /// How long a handover may make no progress; a call that copies jobs is given up in half that.
-    private static let stallTimeout: Duration = QueueBudget.call * 2
     private static let pollInterval: Duration = .milliseconds(20)
 
     package let watch: QueueWatch
@@ -215,22 +213,22 @@ package final class JobQueues: NodeFeature {
     ///
     /// It goes on as long as jobs move, but not beyond `timeout`.
     ///
-    /// - `whenAdvancing`: runs at most once a second while they do.
+    /// - `whenAdvancing`: runs every few seconds while they do.
     package func leave(within timeout: Duration? = nil, whenAdvancing: () -> Void = {}) async {
         isLeaving.store(true, ordering: .releasing)
         guard driver != nil, otherHolders > 0 || awaitsHolder else { return }
         // Also with an empty disk: another node that leaves would choose this one for its jobs.
         try? await announce(.draining)
-        if let jobs = await holdings()?.jobs, jobs > 0 {
-            logger.info("handing jobs over", metadata: ["count": "\(jobs)"])
-        }
         let end: ContinuousClock.Instant? = timeout.map { .now + $0 }
         var progress = HandoverProgress()
-        while case let stall = progress.latest + Self.stallTimeout, .now < min(stall, end ?? stall)
-        {
-            if let held = await holdings() {
+        while case let limit = min(progress.stall, end ?? progress.stall), .now < limit {
+            // A busy disk answers late, which is no stall.
+            if let held = await holdings(within: limit - .now) {
                 if isHandedOver(held), otherHolders > 0 || held.isEmpty || !awaitsHolder { return }
-                if progress.note(held) { whenAdvancing() }
+                if progress.note(held) {
+                    logger.info("handing jobs over", metadata: ["count": "\(held.jobs)"])
+                    whenAdvancing()
+                }
             }
             try? await Task.sleep(for: Self.pollInterval)
         }
@@ -292,19 +290,28 @@ package final class JobQueues: NodeFeature {
 ///
 /// Only a new low counts, so that a member that comes and goes cannot keep a handover alive.
 private struct HandoverProgress {
-    /// When progress was last noted.
-    private(set) var latest = ContinuousClock.now
+    /// How long a handover may make no progress; a call that copies jobs is given up in half that.
+    private static let stallTimeout: Duration = QueueBudget.call * 2
+    /// The least time between two reports.
+    private static let reportPause: Duration = .seconds(5)
+
+    private var latest = ContinuousClock.now
+    private var reported: ContinuousClock.Instant?
     private var mostCalls: Int = 0
     private var fewestJobs: Int = .max
 
-    /// Returns whether there is progress to tell, at most once a second.
+    /// When to give up, unless jobs move before.
+    var stall: ContinuousClock.Instant { latest + Self.stallTimeout }
+
+    /// Returns whether there is progress to report.
     mutating func note(_ held: JobHoldings) -> Bool {
         let jobs: Int = held.jobs + held.own
-        guard .now - latest >= .seconds(1), held.copyingCalls > mostCalls || jobs < fewestJobs
-        else { return false }
+        guard held.copyingCalls > mostCalls || jobs < fewestJobs else { return false }
         latest = .now
         mostCalls = held.copyingCalls
         fewestJobs = min(jobs, fewestJobs)
+        guard reported.map({ latest - $0 >= Self.reportPause }) ?? true else { return false }
+        reported = latest
         return true
     }
 }
