@@ -9,7 +9,7 @@ import Testing
 ///
 /// `Tests/Released/README.md` says what is in it, and how a further format is recorded.
 @Suite(.scoped) struct JournalTests {
-    static let formats = (1...9).map { "journal-v\($0)" }
+    static let formats = (1...10).map { "journal-v\($0)" }
     /// Of format 3, as 0.3.0 wrote it.
     private static let batches: String = "journal-v3-batches"
     private static let durable = 1...3
@@ -85,6 +85,16 @@ import Testing
         }
         let dead: DeadJobsBody = try node.ask("GET /queues/s/dead").decoded()
         #expect(dead.jobs.map(\.text) == ["job 7"])
+        try node.stop()
+    }
+
+    @Test func `a journal of format 10 has its sealed jobs`() throws {
+        let node = try NodeProcess("one", ["--data-dir", ReleasedJournal("journal-v10").path])
+        try eventually("the member two to count as dead") {
+            try node.ask("GET /queues").status == 200
+        }
+        let leased: LeasedJobsBody = try node.ask("POST /queues/t/lease?limit=9").decoded()
+        #expect(leased.jobs.map(\.text) == (1...4).map { "job \($0)" })
         try node.stop()
     }
 

@@ -25,13 +25,15 @@ struct ReleasedJournal {
         path = data.path()
         try files.copyItem(at: Released.folder.appending(path: "\(name)/data"), to: draft)
         let now = Int(Date().timeIntervalSince1970 * 1_000)
+        let format = Int(name.drop { !$0.isNumber }.prefix(while: \.isNumber)) ?? 0
         try Self.change(
             draft.appending(path: "journal.sqlite").path(),
             """
             UPDATE state SET wall = \(now);
             UPDATE member SET address = CAST('\(member)' AS BLOB);
             DELETE FROM number WHERE CAST(name AS TEXT) LIKE 'boot %';
-            \(name < "journal-v3" ? "" : "UPDATE former_member SET since = \(now)")
+            \(format < 3 ? "" : "UPDATE former_member SET since = \(now);")
+            \(format < 10 ? "" : "UPDATE former_member SET checksum = NULL;")
             """
         ) {
             try files.createDirectory(
