@@ -1,40 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Journal
+import Reactor
 import Synchronization
 import TestSupport
 import Testing
 
 @testable import GatewayMessages
-@testable import GatewayRequests
-
-@Suite(.scoped) struct WaiterTableTests {
-    @Test func `a waiter gets its results in order, and none after the last`()
-        async
-    {
-        var table = WaiterTable<String, Int>()
-        let results = table.add("a")
-        table.yield(1, to: "a")
-        table.yield(9, to: "b")
-        table.finish("a", with: 2)
-        table.finish("a", with: 3)
-        #expect(!table.contains("a"))
-        #expect(await results.reduce(into: []) { $0.append($1) } == [1, 2])
-    }
-
-    @Test func `a wait ends with its result, its timeout, its task or the table`() async {
-        var table = WaiterTable<Int, Int>()
-        let waits = (0..<4).map { table.add($0) }
-        table.finish(0, with: 7)
-        #expect(await waits[0].next(within: .seconds(3_600)) == 7)
-        #expect(await waits[1].next(within: .milliseconds(1)) == nil)
-        let task = Task { await waits[2].next(within: .seconds(3_600)) }
-        task.cancel()
-        #expect(await task.value == nil)
-        table.finishAll()
-        #expect(await waits[3].next() == nil)
-    }
-}
 
 @Suite(.scoped) struct OutboxWaitsTests {
     @Test func `a wait for room ends when a copy leaves or moves, and with the gateway`() async {
@@ -81,21 +53,21 @@ import Testing
 
     @Test func `a task takes steps while there is more, and no wake is lost when it ends`() async {
         let sender = KeyedTasks()
-        let waiting = Mutex(0)
-        let (sent, log) = AsyncStream<Void>.makeStream()
+        let waiting = Mutex((count: 0, waiter: Waiter<Void>()))
         let sendNext: @Sendable (String) async -> Bool = { _ in
-            waiting.withLock { count in
-                guard count > 0 else { return false }
-                count -= 1
-                if count == 0 { log.yield() }
+            waiting.withLock { waiting in
+                guard waiting.count > 0 else { return false }
+                waiting.count -= 1
+                if waiting.count == 0 { waiting.waiter.finish(with: ()) }
                 return true
             }
         }
         for _ in 0..<1_000 {
-            waiting.withLock { $0 = 3 }
+            let waiter = Waiter<Void>()
+            waiting.withLock { $0 = (3, waiter) }
             sender.wake("a", sendNext)
-            guard await sent.next(within: .waitLimit) != nil else { break }
+            guard await waiter.wait(within: .waitLimit) != nil else { break }
         }
-        #expect(waiting.withLock { $0 } == 0)
+        #expect(waiting.withLock { $0.count } == 0)
     }
 }

@@ -126,3 +126,11 @@ package final class Watched<Value>: @unchecked Sendable {
         }
     }
 }
+
+extension AsyncStream where Element: Sendable {
+    /// Waits for the next element; `nil` if the stream ends or the task is cancelled.
+    package func next() async -> Element? {
+        var elements = makeAsyncIterator()
+        return await elements.next()
+    }
+}

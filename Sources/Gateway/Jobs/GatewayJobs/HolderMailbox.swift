@@ -10,8 +10,6 @@ import Synchronization
 
 /// What waits for the next transaction of a `JobDriver`, and who waits for its outputs.
 struct HolderMailbox: Sendable {
-    typealias Waiter = CheckedContinuation<Holder.Output?, Never>
-
     /// Another member's request for jobs.
     struct Leaser: Equatable, Sendable {
         let member: String
@@ -24,7 +22,8 @@ struct HolderMailbox: Sendable {
 
     private(set) var run: UInt64
     private(set) var health = DiskHealth()
-    var waiters: [Holder.Ticket: Waiter] = [:]
+    /// By their tickets.
+    var waiters = WaiterTable<Holder.Output>()
     var leasers: [Holder.Ticket: Leaser] = [:]
     var isWorking: Bool = false
     /// Whether another transaction must follow, also without inputs.
@@ -37,14 +36,8 @@ struct HolderMailbox: Sendable {
     private var inputs: Deque<Holder.Input> = []
     /// The inputs that the holder of the next run must get too.
     private var lasting: [Holder.Input] = []
-    private var lastTicket: Holder.Ticket = 0
 
     init(run: UInt64) { self.run = run }
-
-    mutating func nextTicket() -> Holder.Ticket {
-        lastTicket += 1
-        return lastTicket
-    }
 
     /// Returns whether a transaction must begin; `nil` if the input is refused.
     mutating func post(_ input: Holder.Input?, in run: UInt64?) -> Bool? {
@@ -90,13 +83,15 @@ struct HolderMailbox: Sendable {
         return taken
     }
 
-    /// Begins a new run when a stop ends, or to exceed `higherRun`; returns those who wait in vain.
+    /// Begins a new run when a stop ends, or to exceed `higherRun`; true if inputs were dropped.
     mutating func changeHealth(above higherRun: UInt64?, _ change: (inout DiskHealth) -> Void)
-        -> [Waiter]
+        -> Bool
     {
         let wasStopped: Bool = health.isStopped
         change(&health)
-        guard health.isStopped != wasStopped || higherRun != nil && !wasStopped else { return [] }
+        guard health.isStopped != wasStopped || higherRun != nil && !wasStopped else {
+            return false
+        }
         inputs.removeAll { if case .undelivered = $0 { false } else { true } }
         if !health.isStopped {
             let clock = UInt64(max(0, WallClock.microseconds / 1_000))
@@ -104,7 +99,7 @@ struct HolderMailbox: Sendable {
             inputs += lasting
             isWoken = true
         }
-        return Array(exchange(&waiters, with: [:]).values)
+        return true
     }
 }
 

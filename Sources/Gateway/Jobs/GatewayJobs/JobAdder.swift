@@ -33,7 +33,13 @@ struct JobAdder: Sendable {
         if let key { jobs.number(Self.ids(of: jobs, in: queue, key: key)[...]) }
         let kind = Kind(queue: queue, minCopies: minCopies, hasKeys: key != nil)
         let (count, bytes): (Int, Int) = (jobs.count, jobs.reduce(0) { $0 + $1.content.size })
-        return try await shared.ask(jobs, of: .init(jobs: count, bytes: bytes), in: kind).get()
+        let outcome: Outcome? = await shared.ask(
+            jobs,
+            of: .init(jobs: count, bytes: bytes),
+            in: kind
+        )
+        guard let outcome else { throw .holderUnavailable([], isSafe: key != nil) }
+        return try outcome.get()
     }
 
     private static func ids(of jobs: [NewJob], in queue: String, key: String) -> [Job.ID] {

@@ -150,20 +150,15 @@ final class JobDriver: Sendable {
     private func output(to leaser: Leaser? = nil, for input: (Holder.Ticket) -> Holder.Input) async
         -> Holder.Output?
     {
-        let ticket: Holder.Ticket = mailbox.withLock { $0.nextTicket() }
+        guard !Task.isCancelled else { return nil }
+        let waiter = Waiter<Holder.Output>()
+        let ticket: Holder.Ticket = mailbox.withLock { $0.waiters.add(waiter) }
+        if !post(input(ticket)) { resume(ticket, with: nil) }
+        if let leaser { mailbox.withLock { $0.leasers[ticket] = leaser } }
         defer { if leaser != nil { mailbox.withLock { $0.leasers[ticket] = nil } } }
-        return await withTaskCancellationHandler {
-            await withCheckedContinuation { waiter in
-                mailbox.withLock { $0.waiters[ticket] = waiter }
-                guard !Task.isCancelled else { return resume(ticket, with: nil) }
-                guard post(input(ticket)) else { return resume(ticket, with: nil) }
-                if let leaser { mailbox.withLock { $0.leasers[ticket] = leaser } }
-                // The cancellation may have come before the input that it must follow.
-                if Task.isCancelled { post(.cancel(ticket)) }
-            }
-        } onCancel: {
-            cancel(ticket)
-        }
+        if let output = await waiter.wait() { return output }
+        if Task.isCancelled { cancel(ticket) }
+        return nil
     }
 
     private func cancel(_ ticket: Holder.Ticket, with output: Holder.Output? = nil) {
@@ -172,12 +167,9 @@ final class JobDriver: Sendable {
     }
 
     private func resume(_ ticket: Holder.Ticket, with output: Holder.Output?) {
-        let waiter = mailbox.withLock { $0.waiters.removeValue(forKey: ticket) }
-        waiter?.resume(returning: output)
+        guard !mailbox.withLock({ $0.waiters.finish(ticket, with: output) }) else { return }
         // The worker has gone, so its jobs need not wait for the end of their leases.
-        guard waiter == nil, case .reply(.leased(let jobs), _) = output, !jobs.isEmpty else {
-            return
-        }
+        guard case .reply(.leased(let jobs), _) = output, !jobs.isEmpty else { return }
         post(.undelivered(jobs.map(\.token)))
     }
 
@@ -357,11 +349,11 @@ final class JobDriver: Sendable {
         _ change: (inout DiskHealth, _ otherHolders: Int, Instant) -> Void
     ) {
         let others: Int = directory.otherHolders
-        let refused: [HolderMailbox.Waiter] = mailbox.withLock { mailbox in
+        mailbox.withLock { mailbox in
             let former: (trouble: DiskHealth.Trouble?, run: UInt64) = (
                 mailbox.health.trouble, mailbox.run
             )
-            let refused = mailbox.changeHealth(above: run) {
+            let hasDroppedInputs: Bool = mailbox.changeHealth(above: run) {
                 change(&$0, others, MonotonicClock.now)
             }
             // The lock keeps the news in its order.
@@ -375,9 +367,8 @@ final class JobDriver: Sendable {
                     )
                 )
             }
-            return refused
+            if hasDroppedInputs { mailbox.waiters.finishAll() }
         }
-        for waiter in refused { waiter.resume(returning: nil) }
     }
 }
 
@@ -385,8 +376,8 @@ extension Task where Failure == Never {
     /// `nil` after the timeout, because the driver's disk may hang; the task goes on.
     @discardableResult
     func value(within timeout: Duration) async -> Success? {
-        let (values, continuation) = AsyncStream<Success>.makeStream()
-        Task<Void, Never> { continuation.yield(await value) }
-        return await values.next(within: timeout)
+        await Waiter.value(within: timeout) { finish in
+            Task<Void, Never> { finish(await value) }
+        }
     }
 }

@@ -53,8 +53,8 @@ final class LeaseChanger: Sendable {
         var outdated: [LeaseToken] = []
         var open: [LeaseToken] = action.tokens
         while !open.isEmpty {
-            let (outcomes, first) =
-                try await shared.ask(request(for: open), of: .init(jobs: open.count), in: key).get()
+            let answer = await shared.ask(request(for: open), of: .init(jobs: open.count), in: key)
+            guard let (outcomes, first) = try answer?.get() else { throw .holderUnavailable([]) }
             var referred: [String: [LeaseToken]] = [:]
             for (token, outcome) in zip(exchange(&open, with: []), outcomes) {
                 switch outcome {

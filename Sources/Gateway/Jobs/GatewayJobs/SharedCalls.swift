@@ -24,7 +24,7 @@ final class SharedCalls<Key: Hashable & Sendable, Request: Sendable, Answer: Sen
 
     private struct Batch: Sendable {
         var requests: [Request] = []
-        var waiters: [CheckedContinuation<Answer, Never>] = []
+        var waiters: [Waiter<Answer>] = []
         var load = Load()
         var start: Instant = .distantFuture
     }
@@ -48,7 +48,8 @@ final class SharedCalls<Key: Hashable & Sendable, Request: Sendable, Answer: Sen
 
     init(_ carry: @escaping Carry) { self.carry = carry }
 
-    func ask(_ request: Request, of load: Load, in key: Key) async -> Answer {
+    /// `nil` if the task is cancelled while it shares a call; the request is made all the same.
+    func ask(_ request: Request, of load: Load, in key: Key) async -> Answer? {
         let goesAlone: Bool = lines.withLock { lines in
             guard lines[key] == nil || load.isFull else { return false }
             lines[key, default: Line()].openCalls += 1
@@ -58,27 +59,27 @@ final class SharedCalls<Key: Hashable & Sendable, Request: Sendable, Answer: Sen
             defer { endCall(of: key) }
             return await carry(key, [request])[0]
         }
-        return await withCheckedContinuation { waiter in
-            let now: Instant = MonotonicClock.now
-            let full: Batch? = lines.withLock { lines in
-                var line: Line = lines.removeValue(forKey: key) ?? Line()
-                defer { lines[key] = line }
-                line.next.requests.append(request)
-                line.next.waiters.append(waiter)
-                line.next.load.jobs += max(1, load.jobs)
-                line.next.load.bytes += load.bytes
-                line.next.start = min(line.next.start, now)
-                return line.openCalls == 0 || line.next.load.isFull ? line.depart() : nil
-            }
-            if let full { call(full, of: key) } else { wake(at: now + Self.holdTime) }
+        let waiter = Waiter<Answer>()
+        let now: Instant = MonotonicClock.now
+        let full: Batch? = lines.withLock { lines in
+            var line: Line = lines.removeValue(forKey: key) ?? Line()
+            defer { lines[key] = line }
+            line.next.requests.append(request)
+            line.next.waiters.append(waiter)
+            line.next.load.jobs += max(1, load.jobs)
+            line.next.load.bytes += load.bytes
+            line.next.start = min(line.next.start, now)
+            return line.openCalls == 0 || line.next.load.isFull ? line.depart() : nil
         }
+        if let full { call(full, of: key) } else { wake(at: now + Self.holdTime) }
+        return await waiter.wait()
     }
 
     private func call(_ batch: Batch, of key: Key) {
         Task {
             let answers: [Answer] = await carry(key, batch.requests)
             endCall(of: key)
-            for (waiter, answer) in zip(batch.waiters, answers) { waiter.resume(returning: answer) }
+            for (waiter, answer) in zip(batch.waiters, answers) { waiter.finish(with: answer) }
         }
     }
 

@@ -9,7 +9,6 @@ import Synchronization
 /// Drives a `PollLine` for each queue whose jobs this node's clients wait for.
 final class WorkerLines: Sendable {
     typealias Jobs = [JobRequests.Leased]
-    private typealias Waiter = CheckedContinuation<Result<Jobs, Problem>, Never>
 
     private struct Line {
         var polls = PollLine()
@@ -18,13 +17,12 @@ final class WorkerLines: Sendable {
 
     private struct State {
         var lines: [String: Line] = [:]
-        var waiters: [PollLine.Number: Waiter] = [:]
+        var waiters = WaiterTable<Result<Jobs, Problem>>()
         var areWaitsEnded: Bool = false
     }
 
     private let source: LeaseSource
     private let state = Mutex(State())
-    private let lastNumber = Atomic<PollLine.Number>(0)
     private let alarm = Alarm()
 
     init(_ source: LeaseSource) { self.source = source }
@@ -34,29 +32,21 @@ final class WorkerLines: Sendable {
 
     /// Returns no jobs after the wait, and at once if the task is cancelled.
     func lease(_ wanted: JobDemand, from queue: String) async throws(Problem) -> Jobs {
-        let number: PollLine.Number = lastNumber.add(1, ordering: .relaxed).newValue
-        let result: Result<Jobs, Problem> = await withTaskCancellationHandler {
-            await withCheckedContinuation { waiter in
-                change(queue) { line, state, now in
-                    guard !Task.isCancelled else {
-                        waiter.resume(returning: .success([]))
-                        return []
-                    }
-                    state.waiters[number] = waiter
-                    var demand: JobDemand = wanted
-                    if state.areWaitsEnded { demand.wait = .zero }
-                    return line.add(demand, as: number, at: now)
-                }
-            }
-        } onCancel: {
-            // A task must not be resumed under a lock that its cancellation takes.
-            Task {
-                change(queue) { line, _, now in
-                    [.respond(to: number, [])] + line.remove(number, at: now)
-                }
-            }
+        guard !Task.isCancelled else { return [] }
+        let waiter = Waiter<Result<Jobs, Problem>>()
+        var number: PollLine.Number = 0
+        change(queue) { line, state, now in
+            number = state.waiters.add(waiter)
+            var demand: JobDemand = wanted
+            if state.areWaitsEnded { demand.wait = .zero }
+            return line.add(demand, as: number, at: now)
         }
-        return try result.get()
+        if let result = await waiter.wait() { return try result.get() }
+        change(queue) { line, state, now in
+            state.waiters.remove(number)
+            return line.remove(number, at: now)
+        }
+        return []
     }
 
     /// Ends the waits of workers; their further requests get only the jobs that are there.
@@ -83,7 +73,10 @@ final class WorkerLines: Sendable {
                     if kind == .waiting { line.waitingCall = task }
                 case .cancel: cancelled = line.waitingCall
                 case .respond(let number, let jobs):
-                    state.waiters.removeValue(forKey: number)?.resume(returning: .success(jobs))
+                    guard !state.waiters.finish(number, with: .success(jobs)), !jobs.isEmpty else {
+                        continue
+                    }
+                    source.giveBack(jobs.map(\.token), to: queue)
                 case .giveBack(let tokens): source.giveBack(tokens, to: queue)
                 case .attend(let workers): source.attend(workers, in: queue)
                 }
@@ -103,9 +96,7 @@ final class WorkerLines: Sendable {
         } catch {
             change(queue) { line, state, now in
                 let (failed, actions) = line.fail(kind, at: now)
-                for number in failed {
-                    state.waiters.removeValue(forKey: number)?.resume(returning: .failure(error))
-                }
+                for number in failed { state.waiters.finish(number, with: .failure(error)) }
                 return actions
             }
         }

@@ -2,6 +2,7 @@
 
 import DequeModule
 import Messaging
+import Reactor
 import Synchronization
 
 /// The unread part of a body from the other end of a call, for the task that reads it.
@@ -166,10 +167,7 @@ final class OutboundBody: Sendable {
 final class AsyncCondition<State: Sendable>: Sendable {
     private struct Guarded {
         var state: State
-        /// Grows with each change.
-        var version: UInt64 = 0
-        var waiters: [UInt64: CheckedContinuation<Void, Never>] = [:]
-        var lastWaiter: UInt64 = 0
+        var waiters = WaiterTable<Void>()
     }
 
     private let guarded: Mutex<Guarded>
@@ -179,13 +177,10 @@ final class AsyncCondition<State: Sendable>: Sendable {
     /// Changes the state, and resumes every waiting task.
     @discardableResult
     func change<Value: Sendable>(_ work: (inout State) -> Value) -> Value {
-        let (value, waiters) = guarded.withLock { guarded in
-            defer { guarded.waiters = [:] }
-            guarded.version += 1
-            return (work(&guarded.state), guarded.waiters)
+        guarded.withLock { guarded in
+            guarded.waiters.finishAll()
+            return work(&guarded.state)
         }
-        for waiter in waiters.values { waiter.resume() }
-        return value
     }
 
     func read<Value: Sendable>(_ look: (State) -> Value) -> Value {
@@ -201,33 +196,15 @@ final class AsyncCondition<State: Sendable>: Sendable {
         until look: (inout State) -> Result<Found, CallError>?
     ) async throws(CallError) -> Found {
         while true {
-            let (found, version, waiter) = guarded.withLock { guarded in
-                guarded.lastWaiter += 1
-                return (look(&guarded.state), guarded.version, guarded.lastWaiter)
+            let waiter = Waiter<Void>()
+            let (found, number): (Result<Found, CallError>?, UInt64) = guarded.withLock { guarded in
+                if let found = look(&guarded.state) { return (found, 0) }
+                return Task.isCancelled
+                    ? (.failure(.cancelled), 0) : (nil, guarded.waiters.add(waiter))
             }
             if let found { return try found.get() }
-            guard !Task.isCancelled else { throw .cancelled }
-            await waitForChange(isolation: isolation, since: version, waiter)
-        }
-    }
-
-    /// Returns when the state has changed since `version`, or when the task is cancelled.
-    private func waitForChange(
-        isolation: isolated (any Actor)?,
-        since version: UInt64,
-        _ waiter: UInt64
-    ) async {
-        await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                let isOver = guarded.withLock { guarded in
-                    guard guarded.version == version, !Task.isCancelled else { return true }
-                    guarded.waiters[waiter] = continuation
-                    return false
-                }
-                if isOver { continuation.resume() }
-            }
-        } onCancel: {
-            guarded.withLock { $0.waiters.removeValue(forKey: waiter) }?.resume()
+            _ = await waiter.wait()
+            guarded.withLock { _ = $0.waiters.remove(number) }
         }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Reactor
 import Synchronization
 
 /// A result that the node's thread owes to another thread.
@@ -33,18 +34,10 @@ extension Promise {
         ifCancelled cancelled: Value,
         _ request: (Promise) -> Void
     ) async -> Value {
+        guard !Task.isCancelled else { return cancelled }
         let waiter = Waiter<Value>()
-        return await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                if waiter.begin(continuation) {
-                    request(Promise(ifNodeEnds: fallback) { waiter.end($0) })
-                } else {
-                    continuation.resume(returning: cancelled)
-                }
-            }
-        } onCancel: {
-            waiter.end(cancelled)
-        }
+        request(Promise(ifNodeEnds: fallback) { waiter.finish(with: $0) })
+        return await waiter.wait() ?? cancelled
     }
 }
 
@@ -85,33 +78,5 @@ extension Node {
             let answer = Promise(ifNodeEnds: fallback) { continuation.resume(returning: $0) }
             post { work($0, answer) }
         }
-    }
-}
-
-/// A suspended task, resumed by the first of several possible values.
-private final class Waiter<Value: Sendable>: Sendable {
-    private enum State {
-        case initial
-        case waiting(CheckedContinuation<Value, Never>)
-        case ended
-    }
-
-    private let state = Mutex(State.initial)
-
-    /// Returns `false` if `end(_:)` was called before.
-    func begin(_ continuation: CheckedContinuation<Value, Never>) -> Bool {
-        state.withLock { state in
-            if case .ended = state { return false }
-            state = .waiting(continuation)
-            return true
-        }
-    }
-
-    func end(_ value: Value) {
-        let previous = state.withLock { state in
-            defer { state = .ended }
-            return state
-        }
-        if case .waiting(let continuation) = previous { continuation.resume(returning: value) }
     }
 }

@@ -12,8 +12,7 @@ import Wire
 package final class RecordDriver: NodeFeature {
     private struct State: Sendable {
         var exchange: RecordExchange
-        var calls: [UInt64: CheckedContinuation<[UInt8], Never>] = [:]
-        var lastCall: UInt64 = 0
+        var calls = WaiterTable<[UInt8]>()
         var isRingOutdated: Bool = false
     }
 
@@ -59,13 +58,10 @@ package final class RecordDriver: NodeFeature {
     /// Serves the method `pingd.record`.
     package func answer(_ body: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
         guard let request = RecordRequest(body) else { throw .failed("The request is malformed.") }
-        return await withCheckedContinuation { continuation in
-            run { state, now in
-                state.lastCall += 1
-                state.calls[state.lastCall] = continuation
-                state.exchange.take(request, call: state.lastCall, at: now)
-            }
-        }
+        let waiter = Waiter<[UInt8]>()
+        run { state, now in state.exchange.take(request, call: state.calls.add(waiter), at: now) }
+        guard let reply = await waiter.wait() else { throw .cancelled }
+        return reply
     }
 
     private func run(_ change: (inout State, Instant) -> Void) {
@@ -75,8 +71,7 @@ package final class RecordDriver: NodeFeature {
             for output in state.exchange.advance(to: now) {
                 switch output {
                 case .fetch(let fetch): Task { await self.call(fetch) }
-                case .reply(let reply, let call):
-                    state.calls.removeValue(forKey: call)?.resume(returning: reply.bytes)
+                case .reply(let reply, let call): state.calls.finish(call, with: reply.bytes)
                 case .changed(let member, let held):
                     access.roster.records.hold(held, of: member)
                 }

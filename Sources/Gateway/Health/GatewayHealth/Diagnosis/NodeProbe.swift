@@ -31,12 +31,12 @@ final class NodeProbe: Sendable {
 
     func ask() async throws(Problem) -> Answer {
         let start: Instant = MonotonicClock.now
-        let (answers, continuation) = AsyncStream<Bool>.makeStream()
+        let waiter = Waiter<Bool>()
         access.report { [self] report in
             if let report { keep(report) }
-            continuation.yield(report != nil)
+            waiter.finish(with: report != nil)
         }
-        if await answers.next(within: Deadline.nodeTimeout) == false { throw .nodeStopped }
+        if await waiter.wait(within: Deadline.nodeTimeout) == false { throw .nodeStopped }
         // On a busy host, this task may wake up late although the report came in time.
         guard let (report, time) = latest.withLock({ $0 }) else { throw .nodeNotReached }
         return (report, time >= start ? nil : MonotonicClock.now - time)

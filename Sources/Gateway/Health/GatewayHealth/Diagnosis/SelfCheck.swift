@@ -232,7 +232,8 @@ struct SelfCheck: Sendable {
         stored.limits = journal.limits
         stored.deadLetters = journal.statistics.deadLetters
         stored.damaged = journal.damage.recent
-        guard let trouble = await Self.answer({ probe.ask(feed, $0) }) else {
+        // A hanging disk or thread is a finding, and must not hold back the other findings.
+        guard let trouble = await Waiter.value(within: Self.timeout, of: { probe.ask(feed, $0) }) else {
             stored.isComplete = false
             if probe.waitingTime >= Self.hangTime { stored.trouble = "its disk does not respond" }
             return stored
@@ -256,22 +257,11 @@ struct SelfCheck: Sendable {
         stored.hasHadReader = feed.hasHadReader
         stored.outbox = recipients.map { ($0, outbox?.reason(for: $0.name) ?? .sending) }
         if let queue = self.consumers {
-            let stuck: [StuckConsumer]? = await Self.answer { queue.findStuck($0) } ?? nil
+            let stuck: [StuckConsumer]? = await Waiter<[StuckConsumer]?>.value(within: Self.timeout, of: queue.findStuck) ?? nil
             stored.stuck = stuck ?? []
             stored.isComplete = stuck != nil
         }
         return stored
-    }
-
-    /// Waits for what a callback brings; `nil` if nothing comes in time.
-    ///
-    /// A hanging disk or thread is a finding, and must not hold back the other findings.
-    private static func answer<Value: Sendable>(
-        _ ask: (@escaping @Sendable (Value) -> Void) -> Void
-    ) async -> Value? {
-        let (answers, continuation) = AsyncStream<Value>.makeStream()
-        ask { continuation.yield($0) }
-        return await answers.next(within: timeout)
     }
 }
 

@@ -31,14 +31,14 @@ final class GivenAddressLookup: Sendable {
     /// Returns every address of each name; if the resolver is slow, those that it found last.
     func find(_ given: [GivenAddress]) async -> Found {
         if !isBusy.exchange(true, ordering: .acquiringAndReleasing) {
-            let (results, continuation) = AsyncStream<Found>.makeStream()
+            let waiter = Waiter<Found>()
             thread.post { [self] _ in
                 let found: Found = Self.resolve(given)
                 latest.withLock { $0 = found }
                 isBusy.store(false, ordering: .releasing)
-                continuation.yield(found)
+                waiter.finish(with: found)
             }
-            if let found = await results.next(within: Self.timeout) { return found }
+            if let found = await waiter.wait(within: Self.timeout) { return found }
         }
         let literals = given.compactMap { SocketAddress(literal: $0.host, port: $0.port)?.unmapped }
         return Found(

@@ -21,7 +21,7 @@ package final class CallBroker: Sendable {
     package struct State {
         var queue: CallQueue
         /// The callers that wait for a reply, by the numbers of their calls.
-        var callers = WaiterTable<UInt64, CallQueue.Ending>()
+        var callers = WaiterTable<CallQueue.Ending>()
         var outcomes: [String: UInt64] = [:]
     }
 
@@ -75,8 +75,9 @@ package final class CallBroker: Sendable {
         within timeout: Duration?,
         replyLimit: Int? = nil
     ) async throws(CallError) -> [UInt8] {
-        let (number, endings) = try offer(method, of: member, body, timeout, replyLimit)
-        guard let ending = await endings.next() else {
+        let waiter = Waiter<CallQueue.Ending>()
+        let number: UInt64 = try offer(method, of: member, body, timeout, replyLimit, for: waiter)
+        guard let ending = await waiter.wait() else {
             cancel(number)
             throw .cancelled
         }
@@ -95,11 +96,12 @@ package final class CallBroker: Sendable {
         of member: String,
         _ body: [UInt8],
         _ timeout: Duration?,
-        _ replyLimit: Int?
-    ) throws(CallError) -> (number: UInt64, endings: AsyncStream<CallQueue.Ending>) {
+        _ replyLimit: Int?,
+        for waiter: Waiter<CallQueue.Ending>
+    ) throws(CallError) -> UInt64 {
         let now = MonotonicClock.now
         do throws(CallQueue.Refusal) {
-            let (number, endings) = try state.withLock { state throws(CallQueue.Refusal) in
+            let number: UInt64 = try state.withLock { state throws(CallQueue.Refusal) in
                 let number = try state.queue.offer(
                     method,
                     of: member,
@@ -108,11 +110,11 @@ package final class CallBroker: Sendable {
                     replyLimit: replyLimit,
                     now: now
                 )
-                return (number, state.callers.add(number))
+                return state.callers.add(waiter, as: number)
             }
             topic.wake()
             setAlarm()
-            return (number, endings)
+            return number
         } catch {
             let (failure, outcome): (CallError, String) =
                 switch error {

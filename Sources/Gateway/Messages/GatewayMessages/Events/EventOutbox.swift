@@ -7,6 +7,7 @@ import HTTPServer
 import Journal
 import Memberlist
 import MessageBuffers
+import Reactor
 import Serf
 import Synchronization
 
@@ -27,10 +28,10 @@ final class EventOutbox: Sendable {
         var isMarked: Bool
         var hasEnded = false
         /// The task in `waitUntilSent`.
-        var waiter: AsyncStream<Void>.Continuation?
+        var waiter: Waiter<Void>?
 
         mutating func wakeIfSent() {
-            if waiter != nil, !queue.isSending { waiter.take()?.finish() }
+            if waiter != nil, !queue.isSending { waiter.take()?.finish(with: ()) }
         }
     }
 
@@ -88,12 +89,12 @@ final class EventOutbox: Sendable {
 
     /// Waits until no member that is alive or suspect lacks events; for one task at a time.
     func waitUntilSent(within timeout: Duration) async {
-        let (sent, waiter) = AsyncStream<Void>.makeStream()
+        let waiter = Waiter<Void>()
         state.withLock { state in
             state.waiter = waiter
             state.wakeIfSent()
         }
-        _ = await sent.next(within: timeout)
+        _ = await waiter.wait(within: timeout)
     }
 
     /// Notes in the journal whether a member lacks events; call it after `end`.

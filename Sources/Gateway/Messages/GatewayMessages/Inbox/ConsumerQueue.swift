@@ -40,7 +40,7 @@ package final class ConsumerQueue: Sendable {
         let number: UInt64
         let wanted: Wanted
         let deadline: Instant
-        let answer: CheckedContinuation<LeaseResult?, Never>
+        let waiter: Waiter<LeaseResult>
     }
 
     /// The requests of one name.
@@ -117,16 +117,11 @@ package final class ConsumerQueue: Sendable {
             state.last += 1
             return state.last
         }
-        let answer: LeaseResult? = await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                add(wanted, number, continuation)
-                // Cancelled before the request was added.
-                if Task.isCancelled { complete(number, of: wanted.consumer, with: nil) }
-            }
-        } onCancel: {
-            complete(number, of: wanted.consumer, with: nil)
-        }
-        return try answer?.get()
+        let waiter = Waiter<LeaseResult>()
+        guard !Task.isCancelled, add(wanted, number, waiter) else { return nil }
+        if let answer = await waiter.wait() { return try answer.get() }
+        complete(number, of: wanted.consumer, with: nil)
+        return nil
     }
 
     /// Returns an action that has the messages of a lease leased again at once, for a client that
@@ -195,14 +190,11 @@ package final class ConsumerQueue: Sendable {
         }
     }
 
-    private func add(
-        _ wanted: Wanted,
-        _ number: UInt64,
-        _ answer: CheckedContinuation<LeaseResult?, Never>
-    ) {
+    /// Returns false if too many requests wait.
+    private func add(_ wanted: Wanted, _ number: UInt64, _ waiter: Waiter<LeaseResult>) -> Bool {
         let name = wanted.consumer
         let deadline = MonotonicClock.now + wanted.wait
-        let isAdded = state.withLock { state in
+        return state.withLock { state in
             guard state.waiting < Self.waitingLimit else { return false }
             state.waiting += 1
             if state.lines[name] == nil {
@@ -213,12 +205,11 @@ package final class ConsumerQueue: Sendable {
                 Task { await serve(name, changes) }
             }
             state.lines[name]?.requests.append(
-                Waiting(number: number, wanted: wanted, deadline: deadline, answer: answer)
+                Waiting(number: number, wanted: wanted, deadline: deadline, waiter: waiter)
             )
             state.lines[name]?.changes.yield()
             return true
         }
-        if !isAdded { answer.resume(returning: nil) }
     }
 
     /// Answers the requests of a name until none waits.
@@ -287,8 +278,7 @@ package final class ConsumerQueue: Sendable {
             state.lines[name]?.changes.yield()
             return state.lines[name]?.requests.remove(at: index)
         }
-        request?.answer.resume(returning: answer)
-        return request != nil
+        return request?.waiter.finish(with: answer) == true
     }
 
     /// Answers the requests whose time is over, except for those that came after the journal was
@@ -315,7 +305,7 @@ package final class ConsumerQueue: Sendable {
             state.waiting -= overdue.count
             return (overdue, others.lazy.map(\.deadline).min())
         }
-        for request in overdue { request.answer.resume(returning: answer) }
+        for request in overdue { request.waiter.finish(with: answer) }
         return next
     }
 }

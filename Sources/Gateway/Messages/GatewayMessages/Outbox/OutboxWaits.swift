@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayRequests
 import Journal
+import Reactor
 import Synchronization
 
 /// The requests that wait for the outbox: for the results of their copies, or for room.
@@ -19,13 +19,12 @@ final class OutboxWaits: Sendable {
         /// Sorted by their numbers.
         var batches: [Batch] = []
         /// The requests, by the first number of their batch.
-        var waiters = WaiterTable<UInt64, Void>()
+        var waiters = WaiterTable<Void>()
         var isEnding: Bool = false
         /// The first numbers of copies that have got another one, by that.
         var firstNumbers: [UInt64: UInt64] = [:]
         var roomVersion: UInt64 = 0
-        var roomWaiters = WaiterTable<UInt64, Void>()
-        var lastRoomWaiter: UInt64 = 0
+        var roomWaiters = WaiterTable<Void>()
 
         mutating func noteRoom() {
             roomVersion += 1
@@ -85,13 +84,15 @@ final class OutboxWaits: Sendable {
 
     /// Waits until no copy of the batch waits or the time is over, and returns their statuses.
     func statuses(ofBatchAt first: UInt64, within timeout: Duration) async -> [OutboxStatus]? {
-        let completion: AsyncStream<Void>? = state.withLock { state in
+        let waiter = Waiter<Void>()
+        let waits: Bool = state.withLock { state in
             guard !state.isEnding, let index = state.index(of: first),
                 state.batches[index].waiting > 0
-            else { return nil }
-            return state.waiters.add(first)
+            else { return false }
+            state.waiters.add(waiter, as: first)
+            return true
         }
-        _ = await completion?.next(within: timeout)
+        if waits { _ = await waiter.wait(within: timeout) }
         return state.withLock { state in
             state.waiters.remove(first)
             return state.index(of: first).map { state.batches.remove(at: $0).statuses }
@@ -101,17 +102,15 @@ final class OutboxWaits: Sendable {
     /// Waits until `roomVersion` has grown; false if the time is over first, or the API server
     /// ends.
     func hasRoom(since version: UInt64, within timeout: Duration) async -> Bool {
-        let (key, change): (UInt64, AsyncStream<Void>?) = state.withLock { state in
-            state.lastRoomWaiter += 1
-            let key: UInt64 = state.lastRoomWaiter
-            let waits: Bool = !state.isEnding && state.roomVersion == version
-            return (key, waits ? state.roomWaiters.add(key) : nil)
+        let waiter = Waiter<Void>()
+        let number: UInt64? = state.withLock { state in
+            !state.isEnding && state.roomVersion == version ? state.roomWaiters.add(waiter) : nil
         }
-        _ = await change?.next(within: timeout)
-        return state.withLock { state in
-            state.roomWaiters.remove(key)
-            return !state.isEnding && state.roomVersion != version
+        if let number {
+            _ = await waiter.wait(within: timeout)
+            state.withLock { _ = $0.roomWaiters.remove(number) }
         }
+        return state.withLock { !$0.isEnding && $0.roomVersion != version }
     }
 
     /// Ends every wait, now and from now on.

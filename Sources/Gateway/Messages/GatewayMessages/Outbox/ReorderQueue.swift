@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayRequests
 import Memberlist
 import OutboxProtocol
+import Reactor
 import Synchronization
 
 /// Holds each call of `pingd.deliver-next` until the batch before it is stored.
@@ -26,8 +26,7 @@ final class ReorderQueue: Sendable {
         var order = BatchSequence()
         var calls: [UInt64: WaitingCall] = [:]
         /// Tells each of `calls` whether its batch is the next one.
-        var waiters = WaiterTable<UInt64, Bool>()
-        var lastKey: UInt64 = 0
+        var waiters = WaiterTable<Bool>()
 
         func turn(of call: WaitingCall) -> BatchSequence.Turn {
             order.turn(after: call.previous, of: call.sender)
@@ -61,18 +60,18 @@ final class ReorderQueue: Sendable {
     /// - Throws: if that cannot happen any more, or the call cannot wait.
     func wait(for previous: BatchEnd, of sender: String, bytes: Int) async throws(CallError) {
         let call = WaitingCall(sender: sender, previous: previous, bytes: bytes)
-        let waiter: (UInt64, AsyncStream<Bool>)? = state.withLock { state in
+        let waiter = Waiter<Bool>()
+        let key: UInt64? = state.withLock { state in
             guard state.turn(of: call) != .early || hasRoom(for: call, in: state) else {
                 return nil
             }
-            state.lastKey += 1
-            let key = state.lastKey
+            let key: UInt64 = state.waiters.add(waiter)
             state.calls[key] = call
-            defer { state.release(key) }
-            return (key, state.waiters.add(key))
+            state.release(key)
+            return key
         }
-        guard let (key, results) = waiter else { throw .busy }
-        let isNext = await results.next(within: Self.longestWait)
+        guard let key else { throw .busy }
+        let isNext = await waiter.wait(within: Self.longestWait)
         state.withLock { state in
             state.calls[key] = nil
             state.waiters.remove(key)

@@ -5,6 +5,7 @@ import HTTP1
 import HTTPServer
 package import Journal
 package import Memberlist
+import Reactor
 import TextForms
 
 /// The node and the members it knows.
@@ -268,9 +269,9 @@ extension JournalStore {
     package func perform<Answer>(_ operation: JournalOperation<Answer>, within timeout: Duration)
         async -> Answer?
     {
-        let (results, continuation) = AsyncStream<Result<Answer, JournalError>>.makeStream()
-        perform(operation) { continuation.yield($0) }
-        return try? await results.next(within: timeout)?.get()
+        let waiter = Waiter<Result<Answer, JournalError>>()
+        perform(operation) { waiter.finish(with: $0) }
+        return try? await waiter.wait(within: timeout)?.get()
     }
 
     /// Performs an operation for a route.

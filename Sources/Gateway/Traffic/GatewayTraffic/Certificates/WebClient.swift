@@ -38,8 +38,8 @@ final class WebClient: Sendable {
         async throws(OrderFailure) -> Reply
     {
         let client = try client(for: address.server)
-        let (results, end) = AsyncStream<Result<Reply, OrderFailure>>.makeStream()
-        let collector = ReplyCollector(of: address.server.authority) { end.yield($0) }
+        let waiter = Waiter<Result<Reply, OrderFailure>>()
+        let collector = ReplyCollector(of: address.server.authority) { waiter.finish(with: $0) }
         var request = Head(method, address.target, fields: ["User-Agent": agent])
         if let body {
             request.add(.contentType, "application/jose+json")
@@ -51,7 +51,7 @@ final class WebClient: Sendable {
             running.write(body)
             running.finish()
         }
-        let result = await results.next(within: timeout)
+        let result = await waiter.wait(within: timeout)
         return try (result ?? .failure(collector.failure("it does not answer in time"))).get()
     }
 

@@ -5,6 +5,7 @@ import GatewayAPI
 import GatewayRequests
 package import Journal
 import Logging
+import Reactor
 import ServiceRouting
 import Synchronization
 
@@ -116,9 +117,9 @@ package final class InstanceStore: Sendable {
     /// Waits for the writes so far, and repeats those that have failed; returns `isCurrent`.
     func flush(within timeout: Duration) async -> Bool {
         guard !isCurrent else { return true }
-        let (ends, continuation) = AsyncStream<Void>.makeStream()
-        rows.withLock { write($0, after: $0) { continuation.yield() } }
-        return await ends.next(within: timeout) != nil
+        let waiter = Waiter<Void>()
+        rows.withLock { write($0, after: $0) { waiter.finish(with: ()) } }
+        return await waiter.wait(within: timeout) != nil
             && !isBehind.load(ordering: .sequentiallyConsistent)
     }
 

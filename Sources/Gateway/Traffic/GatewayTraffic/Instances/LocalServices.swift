@@ -27,8 +27,7 @@ package final class LocalServices: NodeFeature {
         var announced: [ServiceOffer] = []
         /// `nil` until the node begins to end.
         var finalDrain: FinalDrain?
-        var waiters: [UInt64: (condition: Condition, wake: AsyncStream<Void>.Continuation)] = [:]
-        var lastWaiter: UInt64 = 0
+        var waiters: [ObjectIdentifier: (waiter: Waiter<Void>, condition: Condition)] = [:]
     }
 
     /// How long a start waits for the first checks; a TCP check listens for 250 ms.
@@ -227,7 +226,7 @@ package final class LocalServices: NodeFeature {
         state.announced = offers
         state.settings = settings
         apply(settings.rules, &state)
-        for waiter in state.waiters.values where waiter.condition(table) { waiter.wake.finish() }
+        for (waiter, holds) in state.waiters.values where holds(table) { waiter.finish(with: ()) }
         // An overtaken alarm sleeps on, so distant ones would pile up.
         guard let expiry = table.all.compactMap(\.expiry).min() else { return }
         advance(at: min(expiry, now + .seconds(30)))
@@ -237,15 +236,11 @@ package final class LocalServices: NodeFeature {
 
     /// Returns when the condition holds, or after the timeout.
     func wait(atMost timeout: Duration, until condition: @escaping Condition) async {
-        let (wakes, wake) = AsyncStream<Void>.makeStream()
-        let number: UInt64 = state.withLock { state in
-            state.lastWaiter += 1
-            state.waiters[state.lastWaiter] = (condition, wake)
-            return state.lastWaiter
-        }
+        let waiter = Waiter<Void>()
+        state.withLock { $0.waiters[ObjectIdentifier(waiter)] = (waiter, condition) }
         advance()
-        _ = await wakes.next(within: timeout)
-        state.withLock { $0.waiters[number] = nil }
+        _ = await waiter.wait(within: timeout)
+        state.withLock { $0.waiters[ObjectIdentifier(waiter)] = nil }
     }
 
     package func awaitFirstChecks() async {

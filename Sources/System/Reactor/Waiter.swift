@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Synchronization
+
+/// One task's wait for a value that another thread brings.
+///
+/// The value, the task's cancellation and a timeout race, and the first counts. `finish` tells the
+/// loser so, who can then give back what the value holds. A cancelled task gets `nil`, and tidies
+/// up itself. So no code of the owner runs in a cancellation, and `finish` is safe under any lock.
+package final class Waiter<Value: Sendable>: Sendable {
+    private enum State {
+        case open(CheckedContinuation<Value?, Never>?)
+        case ended(Value?)
+    }
+
+    private let state = Mutex(State.open(nil))
+
+    package init() {}
+
+    /// Ends the wait, also one that has not begun; returns false if it had ended already.
+    @discardableResult
+    package func finish(with value: Value?) -> Bool {
+        let former: State = state.withLock { state in
+            guard case .open(let task) = state else { return .ended(nil) }
+            return exchange(&state, with: .ended(task == nil ? value : nil))
+        }
+        guard case .open(let task) = former else { return false }
+        task?.resume(returning: value)
+        return true
+    }
+
+    /// Returns the value; `nil` if the task is cancelled first. Call it once.
+    package func wait(isolation: isolated (any Actor)? = #isolation) async -> Value? {
+        await withTaskCancellationHandler {
+            await withCheckedContinuation { task in
+                let former: State = state.withLock { state in
+                    guard case .open = state else { return exchange(&state, with: .ended(nil)) }
+                    return exchange(&state, with: .open(task))
+                }
+                if case .ended(let value) = former { task.resume(returning: value) }
+            }
+        } onCancel: {
+            finish(with: nil)
+        }
+    }
+
+    /// Also `nil` after the timeout.
+    package func wait(within timeout: Duration) async -> Value? {
+        let timer = Task {
+            if (try? await Task.sleep(for: timeout)) != nil { finish(with: nil) }
+        }
+        defer { timer.cancel() }
+        return await wait()
+    }
+
+    /// Waits for what a callback brings.
+    package static func value(
+        within timeout: Duration,
+        of request: (@escaping @Sendable (Value) -> Void) -> Void
+    ) async -> Value? {
+        let waiter = Waiter()
+        request { waiter.finish(with: $0) }
+        return await waiter.wait(within: timeout)
+    }
+}
+
+/// Waiters, each under a number.
+///
+/// It has no lock. Keep it under the lock of the state that the tasks wait for, so that no value
+/// is missed between checking that state and `add`.
+package struct WaiterTable<Value: Sendable>: Sendable {
+    private var waiters: [UInt64: Waiter<Value>] = [:]
+    private var last: UInt64 = 0
+
+    package init() {}
+
+    /// Returns the waiter's number, by default the next one from 1 on.
+    @discardableResult
+    package mutating func add(_ waiter: Waiter<Value>, as number: UInt64? = nil) -> UInt64 {
+        last += 1
+        waiters[number ?? last] = waiter
+        return number ?? last
+    }
+
+    /// Removes a waiter and gives it the value; returns false if no task takes that.
+    @discardableResult
+    package mutating func finish(_ number: UInt64, with value: Value?) -> Bool {
+        waiters.removeValue(forKey: number)?.finish(with: value) == true
+    }
+
+    /// Ends every wait without a value.
+    package mutating func finishAll() {
+        for waiter in exchange(&waiters, with: [:]).values { waiter.finish(with: nil) }
+    }
+
+    /// Removes a waiter without waking it, and returns whether there was one.
+    @discardableResult
+    package mutating func remove(_ number: UInt64) -> Bool {
+        waiters.removeValue(forKey: number) != nil
+    }
+}
