@@ -49,7 +49,6 @@ final class OwnJobTag: Sendable {
                 var next = present
                 next[.jobs] = tag.value
                 return next
-            } completion: { _, _ in
             }
         }
     }

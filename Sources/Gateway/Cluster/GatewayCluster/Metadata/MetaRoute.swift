@@ -139,7 +139,7 @@ package final class MetadataEditor: Sendable {
         timeout: Duration,
         untilLeft: Bool = false,
         _ change: (OwnMetadata) throws(Problem) -> OwnMetadata,
-        completion: @escaping @Sendable (OwnMetadata, UpdateError?) -> Void
+        completion: @escaping @Sendable (OwnMetadata, UpdateError?) -> Void = { _, _ in }
     ) throws(Problem) {
         try metadata.withLock { present throws(Problem) in
             guard untilLeft || !access.node.readiness.isLeaving else { throw .leaving }
@@ -194,7 +194,6 @@ package final class MetadataEditor: Sendable {
             var next = present
             next[.ending] = ending.rawValue
             return next
-        } completion: { _, _ in
         }
         await awaitGossip(within: timeout)
     }

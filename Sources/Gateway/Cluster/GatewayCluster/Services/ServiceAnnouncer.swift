@@ -10,19 +10,16 @@ import Synchronization
 
 /// Tells the cluster this node's instances, for `LocalServices`.
 package final class ServiceAnnouncer: Sendable {
-    /// How long a completion waits for the gossip.
+    /// The longest wait for the gossip.
     package static let timeout: Duration = .seconds(1)
     /// The least time between two versions; the changes within it become one version.
     private static let interval: Duration = .milliseconds(50)
 
-    private typealias Completion = @Sendable () -> Void
-
     private struct State: Sendable {
         var published = ServiceRecord([], version: RecordVersion(chance: .random(in: 0 ... .max)))
         var notBefore: Instant = .origin
-        /// The instances that wait for `notBefore`, and their completions.
+        /// The instances that wait for `notBefore`.
         var deferred: [ServiceOffer]?
-        var completions: [Completion] = []
     }
 
     private let editor: MetadataEditor
@@ -37,12 +34,9 @@ package final class ServiceAnnouncer: Sendable {
 
     /// Replaces all instances in one step; calls must not overlap.
     ///
-    /// This node's catalogue has them at once. `completion` runs when gossip has passed them on, or
-    /// after `timeout`. A refusal names a limit, changes nothing, and does not depend on health.
-    package func announce(
-        _ offers: [ServiceOffer],
-        then completion: @escaping @Sendable () -> Void = {}
-    ) throws(Problem) {
+    /// This node's catalogue has them at once. A refusal names a limit, changes nothing, and does
+    /// not depend on health.
+    package func announce(_ offers: [ServiceOffer]) throws(Problem) {
         let hasLanes: Bool = editor.present.hasLanes
         if let excess = ServiceSummary(of: offers)?.excess(hasLanes: hasLanes) {
             throw .notAnnounced(excess.reason, limit: excess.limit)
@@ -51,14 +45,21 @@ package final class ServiceAnnouncer: Sendable {
             // A change of the room that the tag needs may be refused, so it cannot be deferred.
             let keepsRoom: Bool = hasLanes && !offers.isEmpty && !state.published.offers.isEmpty
             guard keepsRoom, MonotonicClock.now < state.notBefore else {
-                return try publish(offers, &state, then: state.completions + [completion])
+                return try publish(offers, &state)
             }
             state.deferred = offers
-            state.completions.append(completion)
             alarm.set(to: state.notBefore) { [self] in publishDeferred() }
         }
         let roster: Roster = records.access.roster
         roster.records.setOwn(offers, of: roster.localName)
+    }
+
+    /// Returns when gossip has passed the latest instances on, or after `timeout`.
+    package func awaitGossip() async {
+        guard state.withLock(\.notBefore) > .origin else { return }
+        let end = ContinuousClock.now + Self.timeout
+        await end.wait { state.withLock(\.deferred) == nil }
+        await editor.awaitGossip(within: end - .now)
     }
 
     /// Tells which services have stopped or crashed here.
@@ -68,52 +69,32 @@ package final class ServiceAnnouncer: Sendable {
             var next = present
             next[.lostServices] = value
             return next
-        } completion: { _, _ in
         }
     }
 
     private func publishDeferred() {
         state.withLock { state in
-            guard let offers = state.deferred else { return }
-            do throws(Problem) {
-                try publish(offers, &state, then: state.completions)
-            } catch {
-                Self.complete(exchange(&state.completions, with: []))
-            }
+            if let offers = state.deferred { try? publish(offers, &state) }
         }
     }
 
-    private func publish(
-        _ offers: [ServiceOffer],
-        _ state: inout State,
-        then completions: [Completion]
-    ) throws(Problem) {
+    private func publish(_ offers: [ServiceOffer], _ state: inout State) throws(Problem) {
         let former: ServiceRecord = state.published
         let record: ServiceRecord =
             offers == former.offers ? former : ServiceRecord(offers, version: former.version.next)
         let summary: ServiceSummary? = ServiceSummary(of: offers, version: record.version)
         guard summary != nil || editor.present.services != nil || state.deferred != nil else {
-            return Self.complete(completions)
+            return
         }
         do throws(Problem) {
-            try editor.change(
-                timeout: Self.timeout,
-                { present throws(Problem) in
-                    let next: OwnMetadata = try present.replacingServices(with: summary)
-                    records.publish(record)
-                    return next
-                },
-                completion: { _, _ in Self.complete(completions) }
-            )
+            try editor.change(timeout: Self.timeout) { present throws(Problem) in
+                let next: OwnMetadata = try present.replacingServices(with: summary)
+                records.publish(record)
+                return next
+            }
         } catch {
             guard records.access.node.readiness.isLeaving else { throw error }
-            Self.complete(completions)
         }
         state = State(published: record, notBefore: MonotonicClock.now + Self.interval)
-    }
-
-    /// Uses a task, because a completion may take the lock under which `announce` is called.
-    private static func complete(_ completions: [Completion]) {
-        Task { for completion in completions { completion() } }
     }
 }

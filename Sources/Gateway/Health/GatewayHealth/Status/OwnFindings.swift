@@ -138,7 +138,6 @@ package final class OwnFindings: Sendable {
             var next = present
             change(&next)
             return next
-        } completion: { _, _ in
         }
     }
 

@@ -94,7 +94,6 @@ final class GatewayDirectory: Sendable {
         // A refusal shows in the roster, as a missing tag.
         try? editor.change(timeout: .seconds(1)) { present throws(Problem) in
             try present.replacingCertificateTag(with: value)
-        } completion: { _, _ in
         }
     }
 }

@@ -251,17 +251,7 @@ package final class LocalServices: NodeFeature {
     }
 
     /// Returns when gossip has passed the present states on, or after `ServiceAnnouncer.timeout`.
-    func tellMembers() async {
-        await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
-            state.withLock { state in
-                do throws(Problem) {
-                    try announcer.announce(state.announced) { continuation.resume() }
-                } catch {
-                    continuation.resume()
-                }
-            }
-        }
-    }
+    func tellMembers() async { await announcer.awaitGossip() }
 
     /// Begins the `FinalDrain`, and waits until the members have heard it.
     package func drain(for ending: MemberEnding) async {
