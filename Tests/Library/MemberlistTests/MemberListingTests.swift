@@ -50,4 +50,22 @@ import Wire
             #expect(kept.values == table.sorted { $0.name < $1.name }.map(show))
         }
     }
+
+    @Test(arguments: [Int64(-86_400), 86_400])
+    func `a step of the time of day does not change how recent a member's state is`(step: Int64) {
+        let alive = Self.alive(1, incarnation: 1)
+        let now = MonotonicClock.now
+        let wall = WallClock.microseconds + step * 1_000_000
+        let clock = WallClockOffset(now: now, wallMicroseconds: wall)
+        let areRecent = [0, 86_400].map { age in
+            let member = Membership.Member(
+                Announcement(alive),
+                incarnation: alive.incarnation,
+                state: .alive,
+                since: now - .seconds(age)
+            )
+            return Memberlist.Member(member, clock: clock).hasChanged(within: .seconds(3_600))
+        }
+        #expect(areRecent == [true, false])
+    }
 }

@@ -64,6 +64,8 @@ public struct Member: Sendable, Equatable {
     /// The time of the last change of `state`, in milliseconds since 1970-01-01T00:00:00Z, by the
     /// local clock.
     public let sinceUnixMilliseconds: Int64
+    /// The same time on the clock that never steps; `nil` unless the member is from a node's table.
+    var since: Instant?
     /// Until when a member that has crashed or stopped may be restarting.
     var awaitedUntil: Instant?
     /// True for a member that is listed as left, and is expected back; see `MemberEnding`.
@@ -75,6 +77,11 @@ public struct Member: Sendable, Equatable {
     /// Whether messages and calls that name the member are taken now.
     package var isAddressable: Bool {
         state == .alive || state == .suspect || awaitedUntil.map { MonotonicClock.now < $0 } == true
+    }
+
+    /// Whether `state` has changed within this time.
+    package func hasChanged(within time: Duration) -> Bool {
+        since.map { MonotonicClock.now - $0 < time } == true
     }
 
     /// Whether the member is gone for good, so that nothing is kept for it unless it is named.
@@ -268,6 +275,7 @@ extension Member {
         protocolVersions = .protocol(member.versions)
         delegateVersions = .delegate(member.versions)
         sinceUnixMilliseconds = clock.unixMilliseconds(at: member.since)
+        since = member.since
         hasStopped = state == .left && MemberEnding.isStop(leavingWith: metadata)
     }
 }

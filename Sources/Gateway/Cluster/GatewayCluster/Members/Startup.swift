@@ -83,10 +83,7 @@ extension Roster {
     package func isRestarting(_ name: String) -> Bool {
         guard let member = try? member(named: name) else { return false }
         guard member.isPresent else { return member.isAddressable }
-        let age: Duration = .milliseconds(
-            WallClock.microseconds / 1_000 - member.sinceUnixMilliseconds
-        )
-        return member.hasLanes && max(age, .zero - age) < Startup.limit
+        return member.hasLanes && member.hasChanged(within: Startup.limit)
             || MemberEnding(announcedIn: member.metadata) == .stop
     }
 
