@@ -22,6 +22,12 @@ package protocol Transport: AnyObject {
     func consume(_ count: Int)
     /// Ends the attempt; its listener hears no more of it.
     func cancel()
+    /// Gives up a peer that does not answer, if that can be done without a loss or `evenIfSent`.
+    func withdraw(evenIfSent: Bool)
+}
+
+extension Transport {
+    package func withdraw(evenIfSent: Bool) {}
 }
 
 /// Takes the response of an upstream, on the loop that has sent the request.

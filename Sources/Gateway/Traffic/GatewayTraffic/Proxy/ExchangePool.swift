@@ -7,11 +7,38 @@ import Synchronization
 
 /// The exchanges of one loop: those with a request, and some that wait for the next.
 final class ExchangePool: LoopGuest {
-    /// The most idle exchanges; the memory of a larger crowd goes back to the system.
-    private static let spareLimit: Int = 256
+    /// The exchanges of one kind.
+    struct Slots<Kind: Exchange> {
+        /// The most idle exchanges; the memory of a larger crowd goes back to the system.
+        private static var spareLimit: Int { 256 }
 
-    private(set) var all: [Exchange?] = []
-    private var free: [Int] = []
+        private var slots: [Kind?] = []
+        private var free: [Int] = []
+
+        var all: [Kind] { slots.compactMap(\.self) }
+
+        /// An exchange for a new request, which `loops` search from now on.
+        ///
+        /// One is reused only if nothing else refers to it, such as a timer of its last request.
+        mutating func take(of pool: ExchangePool, among loops: TrafficLoops) -> Kind {
+            let number: Int = free.popLast() ?? slots.count
+            if number == slots.count { slots.append(nil) }
+            if isKnownUniquelyReferenced(&slots[number]), let spare = slots[number] { return spare }
+            loops.add(pool.loop)
+            let exchange = Kind(number, of: pool, on: pool.loop)
+            slots[number] = exchange
+            return exchange
+        }
+
+        mutating func takeBack(_ number: Int) {
+            guard number < slots.count else { return }
+            if free.count >= Self.spareLimit { slots[number] = nil }
+            free.append(number)
+        }
+    }
+
+    var ingresses = Slots<IngressExchange>()
+    var egresses = Slots<EgressExchange>()
     /// For the copies of heads; see `Head.passedOn`.
     let spareFields = SpareFields()
     private let loop: EventLoop
@@ -26,26 +53,10 @@ final class ExchangePool: LoopGuest {
         return pool
     }
 
-    /// An exchange for a new request, which `loops` search from now on.
-    ///
-    /// One is reused only if nothing else refers to it, such as a timer of its last request.
-    func exchange(among loops: TrafficLoops) -> Exchange {
-        let number: Int = free.popLast() ?? all.count
-        if number == all.count { all.append(nil) }
-        if isKnownUniquelyReferenced(&all[number]), let spare = all[number] { return spare }
-        loops.add(loop)
-        let exchange = Exchange(number, of: self, on: loop)
-        all[number] = exchange
-        return exchange
+    func loopEnds() {
+        ingresses = Slots()
+        egresses = Slots()
     }
-
-    func takeBack(_ exchange: Exchange) {
-        guard exchange.number < all.count else { return }
-        if free.count >= Self.spareLimit { all[exchange.number] = nil }
-        free.append(exchange.number)
-    }
-
-    func loopEnds() { (all, free) = ([], []) }
 }
 
 /// The loops that carry a node's requests and forwarded connections.
@@ -115,11 +126,12 @@ package final class TrafficLoops: Sendable {
     }
 
     private static func watchers(on loop: EventLoop) -> [any AttemptWatcher] {
-        exchanges(on: loop) + ends(on: loop).compactMap { $0 as? ForwardIngress }
+        let exchanges: [IngressExchange] = loop.guest(ExchangePool.self)?.ingresses.all ?? []
+        return exchanges + ends(on: loop).compactMap { $0 as? ForwardIngress }
     }
 
     private static func exchanges(on loop: EventLoop) -> [Exchange] {
-        loop.guest(ExchangePool.self)?.all.compactMap(\.self) ?? []
+        loop.guest(ExchangePool.self).map { $0.ingresses.all as [Exchange] + $0.egresses.all } ?? []
     }
 
     private static func ends(on loop: EventLoop) -> [any ForwardEnd] {

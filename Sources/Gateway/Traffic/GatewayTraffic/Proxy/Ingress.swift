@@ -11,7 +11,7 @@ import Messaging
 import Reactor
 import ServiceRouting
 
-/// The part of an `Exchange` that only the client's own node has: it chooses, limits and counts.
+/// The decisions of an `IngressExchange`: it chooses, limits and counts.
 ///
 /// Until a response begins, the body is kept. So the request can move to another instance of its
 /// service, or wait for a member that restarts if there is no other.
@@ -152,7 +152,7 @@ struct Ingress: ~Copyable {
     }
 
     /// Makes the attempt at another member.
-    func call(_ head: Head, for exchange: Exchange) throws(TransportFailure)
+    func call(_ head: Head, for exchange: IngressExchange) throws(TransportFailure)
         -> any Transport
     {
         try LaneTransport(
@@ -288,10 +288,9 @@ struct Ingress: ~Copyable {
         outcome.leave(departure)
     }
 
-    /// `withoutBytes` have been counted as content, and have never left a spool.
-    mutating func finish(withoutBytes unsent: Int) {
+    mutating func finish(bytesOut: Int) {
         endAttempt()
-        outcome.bytesOut -= unsent
+        outcome.bytesOut = bytesOut
         proxy.monitor.note(outcome, of: .request(request, at: site))
     }
 }

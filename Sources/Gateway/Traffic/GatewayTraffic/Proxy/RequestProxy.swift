@@ -163,9 +163,9 @@ package final class RequestProxy: Sendable {
         held: Int,
         in pool: ExchangePool
     )
-        -> Exchange
+        -> IngressExchange
     {
-        let exchange: Exchange = pool.exchange(among: traffic.loops)
+        let exchange: IngressExchange = pool.ingresses.take(of: pool, among: traffic.loops)
         let body = RequestBody(of: head, wanted: held, limit: ingress.site?.policy.maxBody)
         exchange.open(head, body, from: ingress)
         return exchange

@@ -122,13 +122,18 @@ final class DownloadClient: ClientWrapper {
     private let disk: SpoolDisk
     private var download: Download?
     /// `nil` after `close`, as is `download`.
-    private var exchange: Exchange?
+    private var exchange: IngressExchange?
     /// By which the spool reaches this object from the disk's thread.
     private var address: LoopAddress?
     /// Bytes that are in the spool.
     private var spooled: Int = 0
 
-    init(_ client: any Client, _ download: Download, of exchange: Exchange, on disk: SpoolDisk) {
+    init(
+        _ client: any Client,
+        _ download: Download,
+        of exchange: IngressExchange,
+        on disk: SpoolDisk
+    ) {
         loop = client.loop
         self.client = client
         self.download = download

@@ -20,7 +20,7 @@ final class LaneTransport: Transport {
     private let loop: EventLoop
     private var lastWrite: Instant
     /// `nil` once the attempt has ended.
-    private var exchange: Exchange?
+    private var exchange: IngressExchange?
     private var call: (handle: CallHandle, address: LoopAddress)?
     private var sender = ProxyFrameSender(window: TransportLimits.window)
     private var reader: ProxyFrameReader
@@ -35,7 +35,7 @@ final class LaneTransport: Transport {
         to member: String,
         _ attempt: ServiceRoute.Attempt?,
         by node: any ClusterNode,
-        for exchange: Exchange
+        for exchange: IngressExchange
     ) throws(TransportFailure) {
         isSending = head.hasBody
         guard let frames = ProxyFrameWriter.request(head, isWhole: !isSending) else {
@@ -172,7 +172,7 @@ final class LaneTransport: Transport {
     }
 
     private func fail(_ failure: TransportFailure) {
-        let exchange: Exchange? = exchange
+        let exchange: IngressExchange? = exchange
         cancel()
         exchange?.fail(failure)
     }

@@ -34,7 +34,7 @@ final class ProxyEgress: Client, TurnHandler {
     private var client: StreamEnding.Client = .other
     private var address: LoopAddress?
     /// `nil` after its last call.
-    private var exchange: Exchange?
+    private var exchange: EgressExchange?
     private var reader = ProxyFrameReader(.request)
     private var flow = FlowCredit()
     private var reply: Reply = .awaited
@@ -111,7 +111,7 @@ final class ProxyEgress: Client, TurnHandler {
         case .request(let head): open(head)
         case .content(let content):
             flow.forward(content.count)
-            exchange?.clientSent(Array(content))
+            exchange?.send(Array(content))
         case .end(let trailers): exchange?.clientEnded(trailers: trailers)
         case .proceed, .response, .refusal: break
         }
@@ -122,7 +122,8 @@ final class ProxyEgress: Client, TurnHandler {
         client = StreamEnding.Client(of: head)
         do throws(ProxyRefusal) {
             let use: ApplicationUse = try applications.use(target, for: caller)
-            let exchange: Exchange = ExchangePool.ofThisLoop.exchange(among: applications.loops)
+            let pool: ExchangePool = .ofThisLoop
+            let exchange: EgressExchange = pool.egresses.take(of: pool, among: applications.loops)
             self.exchange = exchange
             exchange.open(head, of: self, use)
         } catch {
@@ -159,7 +160,7 @@ final class ProxyEgress: Client, TurnHandler {
     }
 
     func upgrade(_ head: Head, idle: Duration) {
-        let former: Exchange? = exchange
+        let former: EgressExchange? = exchange
         guard !begin(head) else { return }
         // An upgrade cannot tell its exchange that it was the last call.
         loop.atEndOfTurn { former?.clientLeft(ClientDeparture(.stopped)) }
@@ -240,7 +241,7 @@ final class ProxyEgress: Client, TurnHandler {
         let sent: Int = unconsumed - sender.held
         guard sent > 0 else { return }
         unconsumed -= sent
-        exchange?.clientTook(sent)
+        exchange?.consume(sent)
     }
 
     // MARK: The end
@@ -264,7 +265,7 @@ final class ProxyEgress: Client, TurnHandler {
 
     private func close(after end: ClientEnd = .malformed) {
         reply = .over
-        let former: Exchange? = exchange.take()
+        let former: EgressExchange? = exchange.take()
         former?.clientLeft(ClientDeparture(end, charges: [self]))
         address.take().map(loop.dismiss)
     }
