@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Findings
 import GatewayAPI
 package import GatewayCluster
 import GatewayRequests
@@ -60,23 +59,17 @@ extension Gateway {
         settings.listeners += [
             core.dns.map { "\($0.address)" }, member?.address,
         ].compactMap(\.self)
-        settings.listeners += forwarder?.addresses ?? []
         do throws(Problem) {
-            try core.node?.localServices.adopt(settings)
+            try traffic?.adopt(settings)
             return nil
         } catch {
             return error.body.detail
         }
     }
 
-    /// Returns when the instances have had their first check, or after a moment.
-    ///
-    /// A node that joins before that announces them as starting, and their requests must wait.
-    package func awaitFirstChecks() async { await core.node?.localServices.awaitFirstChecks() }
-
     /// Ends the part of the start in which every early request waits; see `Startup`.
     package func notePrepared() { core.roster.notePrepared() }
 
     /// `nil` for an observer.
-    package var forwarder: Forwarder? { core.node?.forwarder }
+    package var traffic: TrafficFeature? { core.node?.traffic }
 }

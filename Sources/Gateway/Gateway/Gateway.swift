@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayAPI
 import GatewayCluster
-import GatewayHealth
-import GatewayJobs
 import GatewayMessages
 package import GatewayRequests
 import GatewaySQS
 package import GatewayTraffic
-import HTTP1
 import HTTPServer
 import Logging
-import Memberlist
-import MessageBuffers
 import Reactor
 import ServiceRouting
 package import TLS
@@ -115,28 +109,32 @@ package final class Gateway: Sendable {
             }
             guard let node = core.node else { return Gateway(all, core) }
             if case .listener(let address) = core.settings.proxyPlace {
-                all.append(try GatewayListener(.proxy, on: address, node.proxyRoutes, core))
+                all.append(try GatewayListener(.proxy, on: address, node.traffic.proxyRoutes, core))
             }
             if let address = core.settings.sqs {
                 var routes: Router = node.sqs.routes
                 routes.hold = core.roster.hold { _, _ in true }
                 all.append(try GatewayListener(.sqs, on: address, routes, core))
             }
-            node.certificates.adopt(published)
-            for listener in published.listeners where listener.isSecure {
-                let routes: Router = node.sites.router(redirect: nil)
-                all.append(try GatewayListener(.visitors, on: listener.address, routes, core))
+            node.traffic.publish(published)
+            for address in published.listeners.filter(\.isSecure).map(\.address) {
+                let routes: Router = node.traffic.visitorRoutes(
+                    at: "\(address)",
+                    redirectingTo: nil
+                )
+                all.append(try GatewayListener(.visitors, on: address, routes, core))
             }
             let secure: String? = all.first { $0.role == .visitors }?.address
             for address in published.listeners.filter({ !$0.isSecure }).map(\.address) {
-                let routes: Router = node.sites.router(
-                    redirect: secure.map { SecureRedirect(from: "\(address)", to: $0) }
+                let routes: Router = node.traffic.visitorRoutes(
+                    at: "\(address)",
+                    redirectingTo: secure
                 )
                 all.append(try GatewayListener(.visitors, on: address, isPlain: true, routes, core))
             }
         } catch {
             for listener in all { listener.server.beginShutdown(grace: .zero) }
-            core.node?.certificates.stop()
+            core.node?.traffic.stop()
             throw error
         }
         return Gateway(all, core)
@@ -176,11 +174,11 @@ package final class Gateway: Sendable {
         if !server.speaksTLS { settings.identity = nil }
         try Self.validate(settings)
         core.admission.replace(with: AccessPolicy(settings, isUnix: core.settings.isUnix))
-        core.node?.proxyAdmission.replace(with: AccessPolicy(forApplicationsOf: settings))
+        core.node?.traffic.proxyAdmission.replace(with: AccessPolicy(forApplicationsOf: settings))
         core.node?.sqs.admission.replace(with: AccessPolicy(forSQSOf: settings))
         core.history.keep(settings.retention)
-        if let published { core.node?.certificates.adopt(published) }
-        for listener in listeners { listener.update(settings, core.node?.sites) }
+        if let published { core.node?.traffic.publish(published) }
+        for listener in listeners { listener.update(settings, core.node?.traffic) }
     }
 
     package func note(isReloaded: Bool) { core.node?.note(isReloaded: isReloaded) }
@@ -195,9 +193,6 @@ package final class Gateway: Sendable {
 
     /// Returns when every HTTP thread has completed a turn since the call, or has ended.
     package func turned() async { for server in servers { await server.turned() } }
-
-    /// What the public listeners serve now.
-    package var published: PublicSettings? { core.node?.sites.settings }
 
     /// The address at which other machines reach all applications without a token, and the HTTP
     /// services known so far; `nil` if there is no such address.
@@ -214,9 +209,6 @@ package final class Gateway: Sendable {
         return (address, services.map(\.name.text))
     }
 
-    /// How long a stop serves visitors while a balancer notices it.
-    package var visitorDelay: Duration { core.node?.sites.delay ?? .zero }
-
     /// Finishes the node's work and closes the listeners, so that the node can leave its cluster.
     package func stop(_ settings: StopSettings) async {
         guard let node = core.node else { return }
@@ -230,9 +222,7 @@ package final class Gateway: Sendable {
         core.node?.endWaits()
         for server in servers { server.beginShutdown(grace: grace) }
         for server in servers { await server.shutdown(grace: grace) }
-        core.node?.localServices.stop()
-        core.node?.certificates.stop()
-        core.node?.proxy?.stop()
+        core.node?.traffic.stop()
         core.dns?.stop()
         await core.history.save()
     }
@@ -240,6 +230,6 @@ package final class Gateway: Sendable {
     /// Stores the last messages; call it when the node has shut down, so that no more can come.
     package func finishInbox(within limit: Duration) async {
         await core.feed.finishStoring(within: limit)
-        core.feed.inboxStore?.reportUnstored()
+        core.feed.reportUnstored()
     }
 }

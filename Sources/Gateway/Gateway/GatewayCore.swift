@@ -1,20 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayAPI
 package import GatewayCluster
 import GatewayHealth
 import GatewayMessages
 package import GatewayRequests
 import GatewayTraffic
-import HTTP1
 import HTTPServer
-import Journal
 package import Logging
 package import Memberlist
 package import Messaging
 import Reactor
-import Serf
-import TLS
 
 /// An API server without its listeners: the routes, and the delegate of its source of members.
 ///
@@ -111,8 +106,8 @@ package final class GatewayCore: ObserverDelegate {
     /// Begins the work in the background, now that the API listens.
     func start(on server: Server) {
         dns?.serve(roster)
-        parts.feed.listen(at: server.boundAddress) { [consumers = node?.consumers] arePings in
-            consumers?.wake(isPing: arePings)
+        parts.feed.listen(at: server.boundAddress) { [weak messages = node?.messages] arePings in
+            messages?.wakeConsumers(forPings: arePings)
         }
         roster.start(
             whenDead: { [feed = parts.feed, logger] member in
@@ -127,7 +122,7 @@ package final class GatewayCore: ObserverDelegate {
         CatalogFollower(
             roster,
             node?.records,
-            whenChanged: ServiceEvents(feed: parts.feed, monitor: node?.monitor).hear,
+            whenChanged: ServiceEvents(feed: parts.feed, traffic: node?.traffic).hear,
             whenStored: { [weak self] in self?.membersChanged() }
         ).start()
         membersChanged()
@@ -145,7 +140,7 @@ package final class GatewayCore: ObserverDelegate {
     package var formerMembers: [(name: String, address: String)] { parts.formerMembers }
     package var defersJoin: Bool { parts.startup.defersJoin }
 
-    package var nextSerfEventTime: UInt64? { parts.feed.userEvents.marks.nextSerfTime }
+    package var nextSerfEventTime: UInt64? { parts.feed.nextSerfEventTime }
     package var pingPong: PingPongSettings? { parts.pingPong }
     package var acknowledgesMessages: Bool { parts.feed.acknowledgesMessages }
     package var hasRoomForMessages: Bool { parts.feed.hasRoomForMessages }
@@ -159,10 +154,8 @@ package final class GatewayCore: ObserverDelegate {
     }
 
     private func askWorker(_ request: CallRequest) async throws(CallError) -> [UInt8] {
-        guard let open = node?.access.openRequests else { throw .unknownMethod }
-        return try await open.counting(.change, from: .members) { () async throws(CallError) in
-            try await parts.calls.answer(request)
-        }
+        guard let node else { throw .unknownMethod }
+        return try await node.messages.askWorker(request)
     }
 
     package func receive(_ event: NodeEvent) {

@@ -4,12 +4,8 @@ import GatewayCluster
 import GatewayRequests
 import GatewaySQS
 import GatewayTraffic
-import HTTP1
 import HTTPServer
-import Logging
-import Memberlist
 import Reactor
-import TLS
 
 /// One HTTP listener of an API server.
 ///
@@ -31,7 +27,7 @@ struct GatewayListener: Sendable {
         _ core: GatewayCore
     ) throws(GatewayStartError) {
         self.role = role
-        var settings: ServerSettings = Self.settings(of: role, core.settings, core.node?.sites)
+        var settings: ServerSettings = Self.settings(of: role, core.settings, core.node?.traffic)
         settings.address =
             switch listen {
             case .tcp(let host, let port): .tcp(host: host, port: port)
@@ -54,12 +50,12 @@ struct GatewayListener: Sendable {
             settings.address.place.map(core.sockets.noteAPI)
             core.start(on: server)
         }
-        if role == .visitors { core.node?.sites.showCertificates(at: server) }
+        if role == .visitors { core.node?.traffic.showCertificates(at: server) }
     }
 
     /// Applies new limits and certificates, and ends what the routes no longer admit.
-    func update(_ gateway: GatewaySettings, _ sites: PublicRoute?) {
-        let settings: ServerSettings = Self.settings(of: role, gateway, sites)
+    func update(_ gateway: GatewaySettings, _ traffic: TrafficFeature?) {
+        let settings: ServerSettings = Self.settings(of: role, gateway, traffic)
         server.update(settings.limits, connections: settings.connections)
         if role != .visitors, let identity = settings.identity {
             server.replaceIdentity(with: identity)
@@ -71,25 +67,18 @@ struct GatewayListener: Sendable {
     private static func settings(
         of role: ListenerRole,
         _ gateway: GatewaySettings,
-        _ sites: PublicRoute?
+        _ traffic: TrafficFeature?
     ) -> ServerSettings {
         var settings = ServerSettings(address: .passed(-1))
         settings.threads = gateway.threads
         settings.longestReply = GatewaySettings.longestWait
-        guard role == .visitors, let sites else {
+        if role == .visitors, let traffic {
+            traffic.adapt(&settings, beside: gateway)
+        } else {
             settings.identity = gateway.identity
             gateway.limits.apply(to: &settings)
             if role == .sqs { SQSFrontend.adapt(&settings.limits) }
-            return settings
         }
-        settings.identity = sites.settings.identity
-        settings.quota = sites.quota
-        settings.sendsProxyHeader = { sites.sendsProxyHeader($0) }
-        settings.offersHTTP2 = { sites.offersHTTP2 }
-        sites.settings.limits.raised(to: gateway.limits).apply(to: &settings)
-        // A refused visitor holds a descriptor too, until it has its 503.
-        let loops: Int = max(1, gateway.threads * sites.settings.listeners.count)
-        settings.turnedAway = min(settings.turnedAway, max(1, Descriptor.limit / 64 / loops))
         return settings
     }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayCluster
-import GatewayHealth
 package import GatewayMessages
 package import GatewayTraffic
 package import Journal
@@ -14,17 +13,11 @@ package struct GatewayParts: Sendable {
     package let feed: Feed
     package var history = MemberHistory()
     package var calls = CallBroker()
-    /// `nil` for a node that proxies no requests to an application.
-    package var proxy: ProxyBackend?
-    /// `nil` without a journal.
-    package var instances: InstanceStore?
+    package var traffic = TrafficFeature.Parts()
     /// What the node's metadata says of its disk for jobs; `nil` if it stores none.
     package var jobTag: JobTag?
-    /// Whether `--service-allow` is set, so that requests must not come before the services.
-    package var hasServiceRules: Bool = false
     /// `nil` for a node that answers no DNS queries.
     package var dns: DNSServer?
-    package var accessLog = AccessLog()
     package var sockets = ListenerStore()
     package var startup = Startup()
     package var hooks = GatewayHooks()

@@ -11,10 +11,11 @@ import Testing
 @testable import GatewayCluster
 @testable import GatewayMessages
 @testable import GatewayRequests
+@testable import GatewayTraffic
 
 extension Station {
     fileprivate func announce(_ offers: [ServiceOffer]) throws {
-        try gateway.core.node?.announcer.announce(offers)
+        try gateway.core.node?.traffic.services.announcer.announce(offers)
     }
 
     fileprivate func text(_ path: String) throws -> String { try served.ask("GET \(path)").body }

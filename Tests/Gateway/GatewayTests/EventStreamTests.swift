@@ -175,7 +175,7 @@ import Wire
         let journal = try Self.journal()
         let (one, two) = try await Self.pair([journal, nil])
         try Self.send("a", by: one)
-        await one.gateway.core.node?.eventsAndQueries.finish()
+        await one.gateway.core.node?.messages.finishEvents()
         #expect(try one.served.ask("POST /events/late", body: []).status == 503)
         try #require(try await journal.perform(.eventMarks()).unfinishedOutbox == nil)
         let again = try await Self.restart(one, beside: two, journal: journal)

@@ -11,6 +11,7 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayTraffic
 
 /// What the features of a node have in common.
 @Suite(.scoped) struct FeatureTests {
@@ -21,7 +22,9 @@ import Testing
 
     @Test func `every method between nodes has a feature that answers it`() async throws {
         let features = try #require(try await Station.start("web1").gateway.core.node)
-        let wanted = PeerMethod.allCases.filter { $0 != .proxy || features.proxy != nil }
+        let wanted = PeerMethod.allCases.filter {
+            $0 != .proxy || features.traffic.services.proxy != nil
+        }
         #expect(Set(features.methods(reading: Router()).keys) == Set(wanted.map(\.rawValue)))
     }
 

@@ -148,7 +148,7 @@ extension Station {
         try node.sees(healths: "healthy")
         let streams = try (0..<2).map { _ in try node.served.open("GET /services/api/proxy/events")
         }
-        let instance = node.gateway.core.node?.localServices.table.all.first
+        let instance = node.gateway.core.node?.traffic.services.table.all.first
         try eventually { instance?.serving.application.backend.upstream?.statistics.waiting == 1 }
         withExtendedLifetime(streams) {}
     }
@@ -208,7 +208,9 @@ extension Station {
     @Test func `each renewal counts as a sign of life`() async throws {
         let (url, node) = (try Version("a").url, try await Station.start("web1").configure())
         for _ in 0..<2 { try node.put("a", url, #","ttl":"1h""#) }
-        let times = try #require(node.gateway.core.node?.localServices.table.all.first?.registered)
+        let times = try #require(
+            node.gateway.core.node?.traffic.services.table.all.first?.registered
+        )
         #expect(times.last != times.first)
     }
 
@@ -217,7 +219,7 @@ extension Station {
         let node = try await Station.start("web1").configure()
         try node.put("a", version.url, #","ttl":"1h","check":"/""#)
         try node.sees(healths: "healthy")
-        let services = try #require(node.gateway.core.node?.localServices)
+        let services = try #require(node.gateway.core.node?.traffic.services)
         let late = MonotonicClock.now + .seconds(3_000)
         #expect(services.table.unrenewed(at: late).isEmpty)
         version.respond(with: 500)
@@ -261,7 +263,7 @@ extension Station {
         for query in ["instance=kept&persist=true", "instance=freed"] {
             #expect(try first.served.ask("POST /services/api/drain?" + query).status == 200)
         }
-        await first.gateway.core.node?.localServices.drain(for: .leave)
+        await first.gateway.core.node?.traffic.services.drain(for: .leave)
         await first.stop()
         await journal.close()
         let reopened = try folder.open()

@@ -116,7 +116,9 @@ import Testing
                 fields: path == "mirror" ? ["Connection: Upgrade", "Upgrade: mirror"] : []
             )
             if path != "never" { try client.head() }
-            try eventually { proxied.served.gateway.core.node?.proxyCounts.requests.value == 1 }
+            try eventually {
+                proxied.served.gateway.core.node?.traffic.requests.counts.requests.value == 1
+            }
             try await reload(proxied.served) { $0.allowed = [.read] }
             if path == "mirror" {
                 #expect(throws: TestSocket.Failure.self) { try client.skipUntilClose() }

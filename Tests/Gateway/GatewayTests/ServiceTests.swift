@@ -294,7 +294,7 @@ extension Upstream {
         #expect(cluster.spare.heads.withLock { $0.isEmpty })
         #expect(try cluster.ask("PUT", "/echo", body: [65, 66]).body == "AB")
         #expect(try cluster.ask("GET", "/a").fields["pingd-member"] == "second")
-        #expect(cluster.front.gateway.core.node?.proxyCounts.retries.value == 2)
+        #expect(cluster.front.gateway.core.node?.traffic.requests.counts.retries.value == 2)
     }
 
     @Test func `a body that is no longer buffered is not repeated`() async throws {

@@ -39,7 +39,6 @@ struct Station {
         journal: JournalStore? = nil
     ) async throws -> Station {
         let logger = Logger.silent
-        let proxy = ProxyBackend(proxySettings, of: name)
         var settings = NodeSettings.forTest(name)
         if let port { settings.bindPort = port }
         // A second is the rule there, and little on a machine that is busy.
@@ -61,9 +60,9 @@ struct Station {
             feed = Feed(limits: FeedLimits(), first: 1)
         }
         var parts = GatewayParts(feed: feed)
-        parts.proxy = proxy
+        parts.traffic.proxy = proxySettings
         parts.hooks.journal = journal
-        if let journal { parts.instances = try await InstanceStore(journal) }
+        if let journal { parts.traffic.instances = try await InstanceStore(journal) }
         return try await start(settings, gatewaySettings, parts)
     }
 

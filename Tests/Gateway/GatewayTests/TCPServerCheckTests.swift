@@ -61,7 +61,7 @@ import Testing
             try connection.send("SSH-2.0-OpenSSH_10.0\r\n")
         }
         let node = try await node(checking: server)
-        let instance = node.gateway.core.node?.localServices.table.all.first
+        let instance = node.gateway.core.node?.traffic.services.table.all.first
         let client = try #require(instance?.serving.application.backend.upstream)
         try eventually("unseen checks") { client.statistics.completed > server.connections + 10 }
         try node.sees(healths: "healthy")

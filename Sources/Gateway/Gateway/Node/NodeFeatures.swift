@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
-import Findings
-import GatewayAPI
 import GatewayCluster
 import GatewayHealth
 import GatewayJobs
@@ -11,46 +9,26 @@ import GatewayRequests
 import GatewaySQS
 import GatewayTraffic
 import HTTPServer
+import Journal
 import Logging
 import Memberlist
-import MessageBuffers
-import Messaging
 import Serf
 
-/// The parts of an API server that need a node: messages, calls, keys, the proxy and the diagnosis.
+/// The parts of an API server that need a node: a feature for each subject.
 final class NodeFeatures: Sendable {
-    let settings: GatewaySettings
     let access: NodeAccess
-    let admission: AccessControl
-    let proxyAdmission: AccessControl
-    let proxy: ProxyBackend?
-    let proxyCounts: ProxyCounts
-    let streams: StreamLimit
-    let monitor: RequestMonitor
-    private let reloads = ReloadResult()
-    let requests: RequestProxy
-    let sites: PublicRoute
-    let certificates: CertificateDriver
-    let announcer: ServiceAnnouncer
-    let records: RecordDriver
     let metadata: MetadataEditor
-    let localServices: LocalServices
-    let traffic: ServiceTraffic
-    let forwarder: Forwarder
-    private let expected: ExpectedServices
-    let keys: ClusterKeys
-    let sampler: Sampler
-    let eventsAndQueries: EventsAndQueries
+    let records: RecordDriver
+    let messages: MessageFeature
     let queues: JobQueues
     let sqs: SQSFrontend
-    /// `nil` without a journal, like the outbox.
-    let consumers: ConsumerQueue?
-    private let outbox: Outbox?
-    private let parts: GatewayParts
-    private let server: ServerReference
-    private let receipts: DeliveryTracker
-    private let idempotency: Idempotency
-    private let counts: NamedCounts
+    let traffic: TrafficFeature
+    let keys: ClusterKeys
+    let sampler: Sampler
+    private let settings: GatewaySettings
+    private let admission: AccessControl
+    private let hooks: GatewayHooks
+    private let reloads = ReloadResult()
     private let diagnosis: DiagnosisRoutes
     private let all: [any NodeFeature]
 
@@ -64,102 +42,55 @@ final class NodeFeatures: Sendable {
     ) {
         self.settings = settings
         self.access = access
-        self.parts = parts
         self.admission = admission
-        self.server = server
-        let feed = parts.feed
-        let journal = parts.hooks.journal
-        proxyAdmission = AccessControl(
-            AccessPolicy(forApplicationsOf: settings),
-            admission.refusedTokens
-        )
-        proxy = parts.proxy
-        if let loop = access.node.loops.first { proxy?.run(on: loop) }
-        proxyCounts = proxy?.counts ?? ProxyCounts()
+        hooks = parts.hooks
+        let journal: JournalStore? = hooks.journal
+        let tokens: RefusedTokens = admission.refusedTokens
         metadata = MetadataEditor(access: access, jobTag: parts.jobTag)
         records = RecordDriver(access: access)
-        announcer = ServiceAnnouncer(editor: metadata, records: records)
-        localServices = LocalServices(
-            announcer: announcer,
-            proxy: proxy,
-            store: parts.instances,
-            access: access,
-            awaitsRules: parts.hasServiceRules,
-            logger: logger
-        )
-        monitor = RequestMonitor(log: parts.accessLog)
-        streams = proxy?.streams ?? StreamLimit()
-        traffic = ServiceTraffic(
-            access: access,
-            streams: streams,
-            counts: proxyCounts,
-            loops: localServices.loops
-        )
-        requests = RequestProxy(
-            access: access,
-            services: localServices,
-            traffic: traffic,
-            streams: streams,
-            monitor: monitor,
-            counts: proxyCounts,
-            timeout: proxy?.responseTimeout ?? .seconds(65),
-            logger: logger
-        )
-        forwarder = Forwarder(beside: requests, sockets: parts.sockets, logger: logger)
-        sites = PublicRoute(proxy: requests, monitor: monitor, streams: streams)
-        certificates = CertificateDriver(
+        keys = ClusterKeys(access: access, save: hooks.saveKeys)
+        messages = MessageFeature(
             access,
-            editor: metadata,
-            sites: sites,
-            version: settings.version,
+            parts.feed,
+            journal,
+            parts.calls,
+            admission,
             logger: logger
         )
-        expected = ExpectedServices(sites: sites, forwarder: forwarder)
-        let inquiry = RosterInquiry(access: access, history: parts.history)
-        let gateways = SiteSurvey(sites, access: access)
-        keys = ClusterKeys(access: access, save: parts.hooks.saveKeys)
+        queues = JobQueues(access, metadata, journal, tag: parts.jobTag, admission, logger: logger)
+        let signing = AccessControl(AccessPolicy(forSQSOf: settings), tokens)
+        sqs = SQSFrontend(queues.client, admission: signing)
+        traffic = TrafficFeature(
+            access,
+            settings,
+            parts.traffic,
+            metadata,
+            ServiceAnnouncer(editor: metadata, records: records),
+            admission,
+            parts.sockets,
+            logger: logger
+        )
         sampler = Sampler(
             members: { access.roster.soFar.snapshot },
-            received: { feed.messagesReceived }
+            received: { parts.feed.messagesReceived }
         )
-        idempotency = Idempotency(journal)
-        eventsAndQueries = EventsAndQueries(access, feed, keys: idempotency)
-        queues = JobQueues(
-            access,
-            metadata,
-            journal,
-            tag: parts.jobTag,
-            admission: admission,
-            logger: logger
-        )
-        let signing = AccessControl(AccessPolicy(forSQSOf: settings), admission.refusedTokens)
-        sqs = SQSFrontend(queues.client, admission: signing)
-        consumers = journal.map { ConsumerQueue($0) }
-        receipts = DeliveryTracker(feed: feed)
-        outbox = journal.map { [receipts] in Outbox($0, access, receipts, logger) }
-        let features: [any NodeFeature] = [
-            OutboxReceiver(feed, node: access.node), monitor, eventsAndQueries, certificates,
-            localServices, forwarder, expected, gateways, records, keys, queues, inquiry,
-            TrafficRoute(access: access, monitor: monitor, sites: sites),
-            ForgetRoute(
-                access: access,
-                history: parts.history,
-                outbox: outbox,
-                queues: queues,
-                views: ForeignViews(access, settings.envelope)
-            ),
-        ]
-        counts = NamedCounts(sources: [
-            { server.readings }, { feed.readings },
-            { [consumers] in consumers?.readings ?? ConsumerQueue.noReadings },
-            { [outbox] in outbox?.readings ?? Outbox.noReadings },
-            { [reloads] in reloads.readings },
-            { [receipts] in receipts.readings }, { [idempotency] in idempotency.readings },
-            { parts.calls.readings(CallBroker.callMetrics) },
-            { [proxyCounts] in proxyCounts.readings },
-            { features.reduce(Readings()) { $0 + $1.readings } },
-            { ClusterObserver.noReadings }, { parts.dns?.readings ?? DNSServer.noReadings },
+        let features: [any NodeFeature] = [messages, traffic, records, keys, queues]
+        let counts = NamedCounts(sources: [
+            { server.readings }, { features.reduce(Readings()) { $0 + $1.readings } },
+            { [reloads] in reloads.readings }, { ClusterObserver.noReadings },
+            { parts.dns?.readings ?? DNSServer.noReadings },
         ])
+        let check = SelfCheck(
+            access,
+            parts.history,
+            messages,
+            queues,
+            traffic,
+            counts,
+            tokens,
+            metadata
+        )
+        diagnosis = DiagnosisRoutes(check, settings, server)
         let own = SelfRoute(
             access: access,
             server: server,
@@ -167,77 +98,32 @@ final class NodeFeatures: Sendable {
             admission: admission,
             version: settings.version
         )
-        diagnosis = DiagnosisRoutes(
-            access,
-            parts.history,
-            feed,
-            journal,
-            outbox,
-            consumers: consumers,
+        let forget = ForgetRoute(
+            access: access,
+            history: parts.history,
+            outbox: messages.outbox,
             queues: queues,
-            counts: counts,
-            monitor: monitor,
-            traffic: traffic,
-            services: localServices,
-            expected: expected,
-            gateways: gateways,
-            inquiry: inquiry,
-            certificates: certificates,
-            tokens: admission.refusedTokens,
-            editor: metadata,
-            settings
+            views: ForeignViews(access, settings.envelope)
         )
-        all = features + [own, diagnosis]
+        all = features + [forget, own, diagnosis]
     }
 
     func add(to routes: inout Router) {
-        let feed = parts.feed
-        let hooks = parts.hooks
         for feature in all { feature.add(to: &routes) }
-        SendRoute(access: access, receipts: receipts, keys: idempotency, outbox: outbox)
-            .add(to: &routes)
-        BatchRoute(access: access, keys: idempotency, outbox: outbox).add(to: &routes)
-        OutboxRoute(outbox: outbox, roster: access.roster).add(to: &routes)
-        BroadcastRoute(access: access, keys: idempotency).add(to: &routes)
-        proxyRoute.add(to: &routes, hosts: admission)
-        MetricsRoute(
-            roster: access.roster,
-            access: access,
-            server: server,
-            counts: counts,
-            version: settings.version,
-            monitor: monitor,
-            queues: queues.watch,
-            expected: expected,
-            findings: diagnosis.findings
-        ).add(to: &routes)
-        MessagesRoute(feed: feed, consumers: consumers, admission: admission).add(to: &routes)
-        ConsumersRoute(consumers: consumers).add(to: &routes)
         MetaRoute(editor: metadata).add(to: &routes)
         JoinRoute(access: access).add(to: &routes)
-        let finish: @Sendable () async -> Void = { [metadata, localServices, eventsAndQueries] in
-            async let announcement: Void = metadata.announce(
-                .leave,
-                within: ServiceAnnouncer.timeout
-            )
-            await localServices.drain(for: .leave)
-            await announcement
-            await eventsAndQueries.finish()
-        }
         LeaveRoute(
             access: access,
-            journal: hooks.journal,
-            sites: sites,
+            metadata: metadata,
+            messages: messages,
             queues: queues,
-            finish: finish,
+            traffic: traffic,
             whenLeft: hooks.whenLeft
         ).add(to: &routes)
         ProbesRoute(access: access).add(to: &routes)
         DistancesRoute(access: access).add(to: &routes)
         SamplesRoute(sampler: sampler).add(to: &routes)
         NodesRoute(access: access).add(to: &routes)
-        WorkerRoute(work: .calls, broker: parts.calls).add(to: &routes)
-        CallRoute(access: access, broker: parts.calls, admission: admission).add(to: &routes)
     }
 
     /// What answers the methods between nodes, by name; other members may read `routes`.
@@ -251,7 +137,7 @@ final class NodeFeatures: Sendable {
     /// Answers what another member of a Serf cluster asks for, on the gossip thread.
     func answer(_ output: SerfOutput) {
         switch output {
-        case .query(let query): eventsAndQueries.responder.take(query)
+        case .query(let query): messages.take(query)
         case .changeKeys(let operation, let key, let query): keys.take(operation, key, for: query)
         default: break
         }
@@ -260,7 +146,7 @@ final class NodeFeatures: Sendable {
     /// Begins the work in the background, and announces the address of the API.
     func start(on server: Server, _ logger: Logger) {
         diagnosis.start()
-        outbox?.start()
+        messages.start()
         guard settings.announces else { return }
         let announcement = NodeAdvertisement(
             hasLanes: settings.hasLanes,
@@ -274,21 +160,16 @@ final class NodeFeatures: Sendable {
         }
     }
 
-    /// Sends what has waited for members that are back.
-    func membersChanged() {
-        outbox?.membersChanged()
-        for feature in all { feature.membersChanged() }
-    }
+    func membersChanged() { for feature in all { feature.membersChanged() } }
 
     func note(isReloaded: Bool) {
         reloads.note(isReloaded: isReloaded)
-        diagnosis.timer.checkSoon()
+        diagnosis.checkSoon()
     }
 
     /// Answers the requests that wait for jobs, for a consumer's messages or for a delivery.
     func endWaits() {
         queues.endWaits()
-        consumers?.endWaits()
-        outbox?.endWaits()
+        messages.endWaits()
     }
 }

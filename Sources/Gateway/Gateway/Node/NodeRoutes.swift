@@ -13,7 +13,7 @@ import HTTPServer
 import JSONText
 import Journal
 import Memberlist
-import MessageBuffers
+import Messaging
 
 /// `GET /self`: this node, its counters and its queues; other members call the method `self`.
 struct SelfRoute: NodeFeature {
@@ -150,11 +150,10 @@ struct LeaveRoute: Sendable {
     private static let journalTimeout: Duration = .milliseconds(500)
 
     let access: NodeAccess
-    let journal: JournalStore?
-    let sites: PublicRoute
+    let metadata: MetadataEditor
+    let messages: MessageFeature
     let queues: JobQueues
-    /// Announces the retirement, drains the services, and sends the user events that were accepted.
-    let finish: @Sendable () async -> Void
+    let traffic: TrafficFeature
     /// Runs when the response is on its way; pingd then ends.
     let whenLeft: @Sendable () -> Void
 
@@ -165,13 +164,13 @@ struct LeaveRoute: Sendable {
 
     private func preview(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
-        let held = try await journal?.answer(to: .holdings())
+        let held = try await messages.journal?.answer(to: .holdings())
         return Response(json: StrandedBody(held, jobs: await queues.stranded(isPreview: true)))
     }
 
     /// `nil` if the journal does not tell.
     private func stranded() async -> StrandedBody? {
-        guard let journal else { return StrandedBody(nil, jobs: 0) }
+        guard let journal = messages.journal else { return StrandedBody(nil, jobs: 0) }
         guard let held = await journal.perform(.holdings(), within: Self.journalTimeout) else {
             return nil
         }
@@ -182,13 +181,19 @@ struct LeaveRoute: Sendable {
         let timeout = try request.query.timeout(standard: .seconds(5))
         try request.requireNoMembers(of: "a leave")
         // The client waits little longer than its timeout.
-        let delay: Duration = min(sites.delay, timeout / 2)
+        let delay: Duration = min(traffic.visitorDelay, timeout / 2)
         let finishing =
-            ServiceAnnouncer.timeout + EventsAndQueries.finishTimeout + Self.journalTimeout
+            ServiceAnnouncer.timeout + MessageFeature.finishTimeout + Self.journalTimeout
             + JobQueues.retireTimeout
         return .respondingTask(.node(after: finishing + timeout * 2 + delay)) { responder in
-            await sites.withdraw(within: delay)
-            await finish()
+            await traffic.withdraw(within: delay)
+            async let announcement: Void = metadata.announce(
+                .leave,
+                within: ServiceAnnouncer.timeout
+            )
+            await traffic.drain(for: .leave)
+            await announcement
+            await messages.finishEvents()
             let end = ContinuousClock.now + timeout
             await queues.leave(within: timeout)
             queues.endWaits()

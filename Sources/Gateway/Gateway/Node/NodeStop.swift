@@ -94,7 +94,7 @@ struct NodeStop {
         }
         if settings.ending == .stop { await finishMessages() }
         await closeListeners(grace: hasLeft ? .zero : settings.shortGrace, finishing: firstNew...)
-        await node.eventsAndQueries.finish()
+        await node.messages.finishEvents()
         await node.queues.finishLeases()
         await node.access.node.finishCalls(within: Self.flushTime)
         await node.queues.retire()
@@ -108,10 +108,10 @@ struct NodeStop {
 
     /// Fails the readiness path, and closes the public listeners once a balancer has noticed that.
     private func leaveBalancer() async {
-        guard node.sites.settings.readyPath != nil else { return }
+        guard node.traffic.published.readyPath != nil else { return }
         let servers: [Server] = servers { $0 == .visitors }
         for server in servers { server.closeAfterResponses() }
-        await node.sites.withdraw()
+        await node.traffic.withdraw()
         for server in servers {
             server.releaseSocket()
             server.beginShutdown(grace: grace + Self.leastGrace)
@@ -123,8 +123,8 @@ struct NodeStop {
         core.server.announceEnd()
         let quiet: ContinuousClock.Instant = .now + Server.lastRequestTime
         let soon: ContinuousClock.Instant = min(end, .now + settings.shortGrace)
-        async let exchanges: Void = node.forwarder.finishExchanges(within: soon - .now)
-        await node.localServices.drain(for: settings.ending)
+        async let exchanges: Void = node.traffic.finishForwards(within: soon - .now)
+        await node.traffic.drain(for: settings.ending)
         for server in servers(where: { $0 != .visitors }) {
             await server.finishResponses(until: soon)
         }
@@ -225,8 +225,7 @@ struct NodeStop {
         for server in all {
             await server.shutdown(grace: max(Self.flushTime, start + apiGrace - .now))
         }
-        await node.forwarder.close()
-        node.localServices.endStreams()
+        await node.traffic.close()
         core.dns?.freeze()
     }
 }

@@ -16,13 +16,13 @@ final class ServiceEvents: Sendable {
     private static let removed: String = "removed"
 
     private let feed: Feed
-    private let monitor: RequestMonitor?
+    private let traffic: TrafficFeature?
     /// The instances of the members that are alive or suspect, as they were last reported.
     private let reported = Mutex<[String: [ServiceInstance]]>([:])
 
-    init(feed: Feed, monitor: RequestMonitor? = nil) {
+    init(feed: Feed, traffic: TrafficFeature?) {
         self.feed = feed
-        self.monitor = monitor
+        self.traffic = traffic
     }
 
     /// Compares a member's instances with those before the change.
@@ -67,11 +67,11 @@ final class ServiceEvents: Sendable {
             guard before?.health != instance.health || before?.offer != instance.offer else {
                 continue
             }
-            monitor?.noteChange(from: before, to: instance)
+            traffic?.noteChange(from: before, to: instance)
             report(InstanceBody(instance), of: instance.offer.name)
         }
         for instance in former where rest[instance.offer.identity] != nil {
-            monitor?.noteChange(from: instance, to: nil)
+            traffic?.noteChange(from: instance, to: nil)
             var body = InstanceBody(instance)
             body.health = Self.removed
             body.since = Self.now

@@ -41,7 +41,7 @@ package final class JobQueues: NodeFeature {
         _ editor: MetadataEditor,
         _ journal: JournalStore?,
         tag first: JobTag?,
-        admission: AccessControl,
+        _ admission: AccessControl,
         logger: Logger
     ) {
         self.admission = admission

@@ -3,7 +3,6 @@
 import GatewayCluster
 import GatewayRequests
 import JobQueue
-import Memberlist
 import Reactor
 
 /// Leases jobs for a line of workers, at whichever member serves their queue.

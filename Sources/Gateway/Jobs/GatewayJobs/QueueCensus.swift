@@ -5,7 +5,6 @@ import GatewayAPI
 import GatewayCluster
 import GatewayRequests
 import JobQueue
-import Memberlist
 import Reactor
 
 /// Asks every member that may have jobs of a queue, for one request; see `QueueControl`.

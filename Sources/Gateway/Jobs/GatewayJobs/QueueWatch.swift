@@ -2,7 +2,6 @@
 
 package import GatewayAPI
 import GatewayCluster
-import GatewayRequests
 import JobQueue
 import Memberlist
 import Synchronization

@@ -43,3 +43,9 @@ package struct InstanceDigest: Sendable {
         service.score(key.member) &+ Ownership(of: key.member).score((key.id ?? .standard).text)
     }
 }
+
+/// How `--service-sticky` keeps a visitor at one instance.
+package enum Stickiness: String, CaseIterable, Sendable {
+    case cookie
+    case address
+}

@@ -77,10 +77,9 @@ extension Configuration {
         }
     }
 
-    /// Binds the addresses of new forwards.
-    func prepareForwards(at gateway: Gateway) throws(StartFailure) -> Forwarder.Plan {
-        guard let forwarder = gateway.forwarder else { return Forwarder.Plan() }
-        do { return try forwarder.prepare(forwards) } catch {
+    /// Binds the addresses of new forwards; the returned function makes them serve.
+    func prepareForwards(at gateway: Gateway) throws(StartFailure) -> () -> Void {
+        do { return try gateway.traffic?.prepare(forwards) ?? {} } catch {
             throw StartFailure(ofForwardAt: error.address, error.cause)
         }
     }

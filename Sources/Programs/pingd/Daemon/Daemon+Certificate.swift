@@ -37,7 +37,8 @@ extension Daemon {
     /// Warns once a day of a certificate whose renewal is overdue.
     func watchCertificate(of gateway: Gateway) -> Task<Void, Never> {
         Task {
-            while !Task.isCancelled, gateway.identity ?? gateway.published?.identity != nil {
+            while !Task.isCancelled, gateway.identity ?? gateway.traffic?.published.identity != nil
+            {
                 let hasWarned: Bool = warnOfCertificate(of: gateway)
                 try? await Task.sleep(for: hasWarned ? .seconds(86_400) : Self.certificateInterval)
             }
@@ -49,7 +50,7 @@ extension Daemon {
     func warnOfCertificate(of gateway: Gateway) -> Bool {
         let now = WallClock.microseconds / 1_000_000
         let due: [ServerIdentity] =
-            gateway.published?.certificates.all.filter { $0.renewal <= now } ?? []
+            gateway.traffic?.published.certificates.all.filter { $0.renewal <= now } ?? []
         for identity in due {
             let metadata: Logger.Metadata = [
                 "file": "\(identity.path)", "on": "\(CertificateError.day(identity.expiry))",

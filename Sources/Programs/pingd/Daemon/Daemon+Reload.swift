@@ -48,12 +48,12 @@ extension Daemon {
         var next: Configuration
         do {
             next = try reading.result.get()
-            try next.keepCertificates(of: current, running: gateway.published)
+            try next.keepCertificates(of: current, running: gateway.traffic?.published)
             try checkRoom(for: next, insteadOf: current, gateway)
             try next.checkReload(from: current)
-            let forwards: Forwarder.Plan = try next.prepareForwards(at: gateway)
+            let adoptForwards: () -> Void = try next.prepareForwards(at: gateway)
             try apply(next, to: gateway, insteadOf: current)
-            gateway.forwarder?.adopt(forwards)
+            adoptForwards()
         } catch {
             logger.error("nothing was reloaded", metadata: ["reason": "\(error.sentence)"])
             return false

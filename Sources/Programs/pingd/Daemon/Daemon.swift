@@ -85,11 +85,11 @@ struct Daemon: Sendable {
         try makeKeyring()
         var parts = GatewayParts(feed: try await makeFeed(journal))
         parts.history = try await makeHistory(journal)
-        parts.proxy = ProxyBackend(configuration.proxy, of: configuration.node.name)
-        parts.instances = try await makeInstanceStore(journal)
-        parts.hasServiceRules = !configuration.services.rules.isEmpty
+        parts.traffic.proxy = configuration.proxy
+        parts.traffic.instances = try await makeInstanceStore(journal)
+        parts.traffic.hasServiceRules = !configuration.services.rules.isEmpty
         parts.jobTag = configuration.jobTag
-        parts.accessLog = accessLog.log
+        parts.traffic.accessLog = accessLog.log
         parts.hooks = gatewayHooks(journal)
         parts.sockets = sockets.store
         parts.dns = try await awaitingAddress { () async throws(StartFailure) in
@@ -124,7 +124,7 @@ struct Daemon: Sendable {
         do throws(StartFailure) {
             let gateway: Gateway = try startGateway(core)
             // The members' first news of this node has all its instances, so none is missed.
-            await gateway.awaitFirstChecks()
+            await gateway.traffic?.awaitFirstChecks()
             do { try await node.beginJoining() } catch { throw StartFailure(error) }
             gateway.notePrepared()
             gateway.logListeners()
@@ -152,7 +152,8 @@ struct Daemon: Sendable {
             throw StartFailure(error)
         }
         gateway.note(isReloaded: reportCertificates(of: configuration))
-        gateway.forwarder?.adopt(try configuration.prepareForwards(at: gateway))
+        let adoptForwards: () -> Void = try configuration.prepareForwards(at: gateway)
+        adoptForwards()
         guard let reason = gateway.replaceServices(configuration.serviceSettings) else {
             return gateway
         }
@@ -313,7 +314,8 @@ struct Daemon: Sendable {
             settings.leavesOnStop || node.readiness.isLeaving ? .leave : .stop
         supervisor.stopping(ending == .stop ? "stopping" : "leaving the cluster")
         // Requests that come during the stop, and those of its last moment, get the grace too.
-        let time: Duration = gateway.visitorDelay + grace * 6 + Self.leaveTimeout * 4
+        let delay: Duration = gateway.traffic?.visitorDelay ?? .zero
+        let time: Duration = delay + grace * 6 + Self.leaveTimeout * 4
         let extend: @Sendable () -> Void = { supervisor.extendTimeout(by: time) }
         extend()
         await gateway.stop(

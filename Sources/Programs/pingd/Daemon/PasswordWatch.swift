@@ -26,7 +26,9 @@ struct PasswordWatch: Sendable {
         Task {
             var watch = PasswordWatch()
             while (try? await Task.sleep(for: interval)) != nil {
-                let paths = Set(gateway.published?.rules.values.compactMap(\.passwordPath) ?? [])
+                let paths = Set(
+                    gateway.traffic?.published.rules.values.compactMap(\.passwordPath) ?? []
+                )
                 guard !paths.isEmpty else { continue }
                 watch = await withCheckedContinuation { [watch] continuation in
                     reader.async { continuation.resume(returning: watch.looking(at: paths, found)) }

@@ -3,7 +3,6 @@
 package import HTTPServer
 import Memberlist
 import Messaging
-import Reactor
 package import ServiceRouting
 import Synchronization
 

@@ -1,66 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayCluster
-package import GatewayJobs
-package import GatewayMessages
 package import GatewayRequests
-package import GatewayTraffic
 package import HTTPServer
-package import Journal
-import Reactor
 
-/// `GET /status`, `GET /doctor` and `GET /nodes/{name}/{path}`: what is wrong, here and elsewhere.
+/// `GET /status`, `GET /doctor` and `GET /metrics`: what is wrong, here and elsewhere.
 package struct DiagnosisRoutes: NodeFeature {
-    package let exchange: ViewExchange
-    package let linkTests: LinkTestExchange
-    package let findings: OwnFindings
-    package let timer: SelfCheckTimer
+    private let exchange: ViewExchange
+    private let linkTests: LinkTestExchange
+    private let findings: OwnFindings
+    private let timer: SelfCheckTimer
     private let others: FindingCollector
     private let foreign: ForeignViews
     private let selfCheck: SelfCheck
+    private let inquiry: RosterInquiry
+    private let server: ServerReference
 
-    package init(
-        _ access: NodeAccess,
-        _ history: MemberHistory,
-        _ feed: Feed,
-        _ journal: JournalStore?,
-        _ outbox: Outbox?,
-        consumers: ConsumerQueue?,
-        queues: JobQueues,
-        counts: NamedCounts,
-        monitor: RequestMonitor,
-        traffic: ServiceTraffic,
-        services: LocalServices,
-        expected: ExpectedServices,
-        gateways: SiteSurvey,
-        inquiry: RosterInquiry,
-        certificates: CertificateDriver,
-        tokens: RefusedTokens,
-        editor: MetadataEditor,
-        _ settings: GatewaySettings
-    ) {
+    package init(_ selfCheck: SelfCheck, _ settings: GatewaySettings, _ server: ServerReference) {
+        let access: NodeAccess = selfCheck.access
+        self.selfCheck = selfCheck
+        self.server = server
         foreign = ForeignViews(access, settings.envelope)
-        selfCheck = SelfCheck(
-            access: access,
-            history: history,
-            feed: feed,
-            journal: journal,
-            outbox: outbox,
-            consumers: consumers,
-            queues: queues,
-            counts: counts,
-            recent: RecentCounts(start: MonotonicClock.now),
-            monitor: monitor,
-            traffic: traffic,
-            services: services,
-            expected: expected,
-            gateways: gateways,
-            certificates: certificates,
-            tokens: tokens,
-            editor: editor,
-            nodeProbe: NodeProbe(access)
-        )
-        findings = OwnFindings(selfCheck, inquiry: inquiry, editor: editor)
+        inquiry = RosterInquiry(access: access, history: selfCheck.history)
+        findings = OwnFindings(selfCheck, inquiry: inquiry, editor: selfCheck.editor)
         timer = SelfCheckTimer(findings, interval: settings.selfCheckInterval)
         others = FindingCollector(access, interval: settings.selfCheckInterval)
         linkTests = LinkTestExchange(access: access)
@@ -71,9 +33,13 @@ package struct DiagnosisRoutes: NodeFeature {
         methods.on(.view, exchange.answer)
         methods.on(.findings, findings.answer)
         methods.on(.test, linkTests.answer)
+        inquiry.add(to: &methods)
     }
 
-    package func membersChanged() { timer.membersChanged() }
+    package func membersChanged() {
+        inquiry.membersChanged()
+        timer.membersChanged()
+    }
 
     package func add(to routes: inout Router) {
         let witnesses = WitnessInquiry(exchange: exchange, history: selfCheck.history)
@@ -87,7 +53,16 @@ package struct DiagnosisRoutes: NodeFeature {
             others: others
         )
         DoctorRoute(doctor).add(to: &routes)
+        MetricsRoute(
+            roster: selfCheck.access.roster,
+            server: server,
+            counts: selfCheck.counts,
+            version: exchange.version,
+            findings: findings
+        ).add(to: &routes)
     }
+
+    package func checkSoon() { timer.checkSoon() }
 
     /// Begins to sample the counters whose growth is a finding, and the regular self-checks.
     package func start() {

@@ -4,7 +4,6 @@ import Determinism
 import GatewayAPI
 import GatewayCluster
 import GatewayJobs
-import GatewayMessages
 import GatewayRequests
 import GatewayTraffic
 import LinkDiagnosis
@@ -48,7 +47,7 @@ struct Doctor: Sendable {
         }
         let answered: DoctorReport = report
         async let queues = countQueues(after: answered, before, within: limit)
-        async let gateways = selfCheck.gateways.clusterFacts()
+        async let gateways = selfCheck.traffic.surveyGateways()
         async let absences = others.collectAbsences()
         let second = await carryOut(run.secondRound(), true, limit, until: start + timeout)
         for (tester, result) in second { report.add(result, of: tester, to: &run, isSecond: true) }

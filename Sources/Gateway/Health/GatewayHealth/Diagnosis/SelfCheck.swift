@@ -4,21 +4,19 @@ import Counting
 import Determinism
 import Findings
 import GatewayAPI
-import GatewayCluster
-import GatewayJobs
-import GatewayMessages
-import GatewayRequests
-import GatewayTraffic
+package import GatewayCluster
+package import GatewayJobs
+package import GatewayMessages
+package import GatewayRequests
+package import GatewayTraffic
 import Journal
 import LinkDiagnosis
 import Memberlist
 import Reactor
-import ServiceRouting
 import Synchronization
-import TextForms
 
 /// Finds everything that is wrong as far as this node alone can tell.
-struct SelfCheck: Sendable {
+package struct SelfCheck: Sendable {
     /// What one self-check has found.
     struct Result: Sendable {
         var report: NodeReport
@@ -95,25 +93,40 @@ struct SelfCheck: Sendable {
 
     let access: NodeAccess
     let history: MemberHistory
-    let feed: Feed
-    let journal: JournalStore?
-    let outbox: Outbox?
-    let consumers: ConsumerQueue?
+    let messages: MessageFeature
     let queues: JobQueues
+    let traffic: TrafficFeature
     let counts: NamedCounts
-    let recent: RecentCounts
-    let monitor: RequestMonitor
-    let traffic: ServiceTraffic
-    let services: LocalServices
-    let expected: ExpectedServices
-    let gateways: SiteSurvey
-    let certificates: CertificateDriver
     let tokens: RefusedTokens
     let editor: MetadataEditor
     let nodeProbe: NodeProbe
+    let recent = RecentCounts(start: MonotonicClock.now)
     private let probe = JournalProbe()
     private let forming = FormingWatch()
     private let rosterFacts = RosterFacts()
+
+    package init(
+        _ access: NodeAccess,
+        _ history: MemberHistory,
+        _ messages: MessageFeature,
+        _ queues: JobQueues,
+        _ traffic: TrafficFeature,
+        _ counts: NamedCounts,
+        _ tokens: RefusedTokens,
+        _ editor: MetadataEditor
+    ) {
+        self.access = access
+        self.history = history
+        self.messages = messages
+        self.queues = queues
+        self.traffic = traffic
+        self.counts = counts
+        self.tokens = tokens
+        self.editor = editor
+        nodeProbe = NodeProbe(access)
+    }
+
+    var feed: Feed { messages.feed }
 
     func run() async throws(Problem) -> Result {
         let (report, reportAge) = try await nodeProbe.ask()
@@ -135,24 +148,24 @@ struct SelfCheck: Sendable {
         statistics.hasSilentMembers = troubles.contains {
             $0.state == .alive || now - $0.since < Self.silenceMemory
         }
-        let issued: CertificateFacts = certificates.facts
-        statistics.certificates = issued
+        let catalog: ServiceCatalog = access.roster.servicesSoFar
+        traffic.add(to: &statistics, beside: catalog, at: now)
+        let issued: CertificateFacts = statistics.certificates
         statistics.certificateTime = Self.overdueCertificate(readings, issued, at: now)
         let growth = recent.growth(
             to: readings.counters,
             at: MonotonicClock.now,
             isForming: isForming
         )
-        let catalog: ServiceCatalog = access.roster.servicesSoFar
-        statistics.traffic = trafficFacts(beside: catalog, at: now)
-        async let sites = gateways.ownFacts()
+        async let sites = traffic.ownSites()
         addOwnParts(to: &statistics)
         async let ownQueues = queues.watch.ownQueues()
-        let kept: JournalUsage? = if let journal { await stored(in: journal) } else { nil }
+        let kept: JournalUsage? =
+            if let journal = messages.journal { await stored(in: journal) } else { nil }
         statistics.add(growth, gauges: CountsByName(values: readings.gauges), kept)
         statistics.add(kept?.takeover, among: roster.snapshot)
         statistics.sites = await sites.sites
-        statistics.refusedGateways = services.refused(among: await sites.gateways.publishers)
+        statistics.refusedGateways = await sites.refused
         statistics.standstills = await ownQueues?.standstills ?? []
         return Result(
             report: report,
@@ -170,7 +183,7 @@ struct SelfCheck: Sendable {
             queues: await ownQueues,
             gateways: await sites.gateways,
             unlistedLeaves: history.unlistedLeaves,
-            losses: expected.losses
+            losses: traffic.losses
         )
     }
 
@@ -182,19 +195,8 @@ struct SelfCheck: Sendable {
         }
     }
 
-    private func trafficFacts(beside catalog: ServiceCatalog, at now: Int64) -> TrafficFacts {
-        var facts = TrafficFacts(monitor.snapshot(beside: catalog), clock: now)
-        facts.silences = traffic.silences.mapValues {
-            ($0.time, $0.waited, $0.abandoned, $0.isCertain)
-        }
-        facts.standbys = services.failingStandbys
-        return facts
-    }
-
     private func addOwnParts(to facts: inout NodeFacts) {
-        facts.expectations = expected.all
         facts.refusedTokens = tokens.persisting(at: MonotonicClock.now)
-        facts.isBufferHanging = gateways.isBufferHanging
         facts.droppedTags = editor.present.dropped(of: [.sites, .lostServices])
         facts.lacksRoomForJobTag = queues.lacksRoomForTag
         facts.jobDiskTrouble = queues.diskTrouble
@@ -233,7 +235,8 @@ struct SelfCheck: Sendable {
         stored.deadLetters = journal.statistics.deadLetters
         stored.damaged = journal.damage.recent
         // A hanging disk or thread is a finding, and must not hold back the other findings.
-        guard let trouble = await Waiter.value(within: Self.timeout, of: { probe.ask(feed, $0) }) else {
+        guard let trouble = await Waiter.value(within: Self.timeout, of: { probe.ask(feed, $0) })
+        else {
             stored.isComplete = false
             if probe.waitingTime >= Self.hangTime { stored.trouble = "its disk does not respond" }
             return stored
@@ -255,12 +258,14 @@ struct SelfCheck: Sendable {
         stored.consumers = consumers
         stored.unread = unread
         stored.hasHadReader = feed.hasHadReader
-        stored.outbox = recipients.map { ($0, outbox?.reason(for: $0.name) ?? .sending) }
-        if let queue = self.consumers {
-            let stuck: [StuckConsumer]? = await Waiter<[StuckConsumer]?>.value(within: Self.timeout, of: queue.findStuck) ?? nil
-            stored.stuck = stuck ?? []
-            stored.isComplete = stuck != nil
-        }
+        stored.outbox = recipients.map { ($0, messages.outbox?.reason(for: $0.name) ?? .sending) }
+        let stuck: [StuckConsumer]? =
+            await Waiter<[StuckConsumer]?>.value(
+                within: Self.timeout,
+                of: messages.findStuckConsumers
+            ) ?? nil
+        stored.stuck = stuck ?? []
+        stored.isComplete = stuck != nil
         return stored
     }
 }

@@ -1,61 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
-package import GatewayCluster
-package import GatewayJobs
-package import GatewayRequests
-package import GatewayTraffic
+import GatewayCluster
+import GatewayJobs
+import GatewayRequests
+import GatewayTraffic
 import HTTP1
-package import HTTPServer
+import HTTPServer
 import Memberlist
 import PrometheusText
+import ServiceRouting
 import Synchronization
-import TLS
 
 /// `GET /metrics`: every count, for Prometheus.
 ///
 /// The route asks the node and all HTTP threads for their present counts. If one of them does not
 /// answer, only its counts are missing: an operator needs the others most at such a time.
-package struct MetricsRoute: Sendable {
+struct MetricsRoute: Sendable {
     /// Well below the 10 s that Prometheus gives a scrape.
     private static let timeout: Duration = .seconds(2)
 
     let roster: Roster
-    /// `nil` for an observer, which has no node to ask.
-    let access: NodeAccess?
     let server: ServerReference
     let counts: NamedCounts
     let version: String
-    let monitor: RequestMonitor
-    /// `nil` for an observer.
-    let queues: QueueWatch?
-    let expected: ExpectedServices?
+    /// `nil` for an observer, which has no node to ask.
     let findings: OwnFindings?
     private let omitted = OmittedQueues()
 
-    package init(
-        roster: Roster,
-        access: NodeAccess?,
-        server: ServerReference,
-        counts: NamedCounts,
-        version: String,
-        monitor: RequestMonitor = RequestMonitor(),
-        queues: QueueWatch? = nil,
-        expected: ExpectedServices? = nil,
-        findings: OwnFindings? = nil
-    ) {
-        self.roster = roster
-        self.access = access
-        self.server = server
-        self.counts = counts
-        self.version = version
-        self.monitor = monitor
-        self.queues = queues
-        self.expected = expected
-        self.findings = findings
-    }
+    private var access: NodeAccess? { findings?.selfCheck.access }
+    private var queues: QueueWatch? { findings?.selfCheck.queues.watch }
+    private var traffic: TrafficFeature? { findings?.selfCheck.traffic }
 
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         router.on(.get, "/metrics", for: .read, handle: metrics)
     }
 
@@ -83,8 +60,8 @@ package struct MetricsRoute: Sendable {
         writer.begin(.gauge("pingd_members", "Members that GET /members lists, by state."))
         for (state, count) in members { writer.sample(count, LabelText([("state", state)])) }
         roster.servicesSoFar.write(to: &writer)
-        monitor.snapshot(beside: roster.servicesSoFar).write(to: &writer)
-        writer.write(expected?.all ?? [])
+        (traffic?.snapshot(beside: roster.servicesSoFar) ?? TrafficSnapshot()).write(to: &writer)
+        writer.write(traffic?.expectations ?? [])
         findings?.write(to: &writer)
         if queues != nil {
             let metrics = QueueMetrics(of: roster.localName, found.queues)

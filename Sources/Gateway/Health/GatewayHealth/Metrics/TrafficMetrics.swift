@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
-import GatewayTraffic
 import PrometheusText
 import ServiceRouting
 

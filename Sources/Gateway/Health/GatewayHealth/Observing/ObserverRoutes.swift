@@ -11,7 +11,6 @@ package import HTTPServer
 import Inspection
 import Memberlist
 import Reactor
-import TextForms
 
 /// The routes of an API server whose source is a `ClusterObserver`, beside those that read members.
 package struct ObserverRoutes: Sendable {
@@ -68,11 +67,12 @@ package struct ObserverRoutes: Sendable {
         router.on(.get, "/members/{name}/forget/preview", for: .operate, respond: previewForget)
         MetricsRoute(
             roster: roster,
-            access: nil,
             server: server,
             counts: counts,
-            version: version
-        ).add(to: &router)
+            version: version,
+            findings: nil
+        )
+        .add(to: &router)
         SamplesRoute(sampler: sampler).add(to: &router)
         for (pattern, group) in Self.refused {
             router.onStreamed(pattern, for: group) { _, _ in .now(Problem.onlyObserving.response) }

@@ -127,7 +127,7 @@ package final class OwnFindings: Sendable {
 
     /// Lets the other gateways check themselves against this one.
     private func announceSites() {
-        let tag: String? = selfCheck.gateways.ownTag
+        let tag: String? = selfCheck.traffic.sitesTag
         guard editor.present[.sites] != tag else { return }
         changeMetadata { $0[.sites] = tag }
     }

@@ -56,7 +56,7 @@ package final class SelfCheckTimer: Sendable {
         selfCheck.queues.whenDiskIsTroubled { [weak self] in self?.checkSoon() }
         selfCheck.tokens.whenPersisting { [weak self] in self?.checkSoon() }
         // Requests can fail and recover between two self-checks.
-        Task { [weak self, onsets = selfCheck.monitor.onsets] in
+        Task { [weak self, onsets = selfCheck.traffic.onsets] in
             for await _ in onsets {
                 try await Task.sleep(for: Self.onsetDelay)
                 await self?.check(records: true)
@@ -76,9 +76,8 @@ package final class SelfCheckTimer: Sendable {
             guard let self else { return }
             let metadata = own.selfCheck.access.roster.localMember?.metadata
             let former = state.withLock { exchange(&$0.metadata, with: metadata) }
-            let isConcerned =
-                own.selfCheck.expected.hasUsers || own.hasInstances
-                || own.selfCheck.gateways.lacksSites
+            let traffic: TrafficFeature = own.selfCheck.traffic
+            let isConcerned = traffic.hasUsers || own.hasInstances || traffic.lacksSites
             guard former ?? metadata != metadata || isConcerned else { return }
             await check(records: false)
         }
@@ -105,7 +104,7 @@ package final class SelfCheckTimer: Sendable {
             return true
         }
         if isDue { record(found) }
-        let isWatchful = own.isTroubled || found.hasWaitingWork || own.selfCheck.expected.hasUsers
+        let isWatchful = own.isTroubled || found.hasWaitingWork || own.selfCheck.traffic.hasUsers
         let rest = state.withLock(\.nextRecord) - now
         scheduleCheck(after: isWatchful ? min(rest, interval / 3) : rest)
     }

@@ -5,7 +5,6 @@ import Findings
 import GatewayAPI
 import GatewayCluster
 import GatewayJobs
-import GatewayMessages
 import GatewayRequests
 import GatewayTraffic
 import HTTP1
@@ -40,7 +39,7 @@ struct StatusRoute: Sendable {
         try request.query.allow("local")
         let isLocal = try request.query.flag("local") == true
         async let reports: MemberReports? = isLocal ? nil : others.collect()
-        async let gateways: GatewayFacts? = isLocal ? nil : own.selfCheck.gateways.clusterFacts()
+        async let gateways: GatewayFacts? = isLocal ? nil : own.selfCheck.traffic.surveyGateways()
         async let census: QueueReport? =
             isLocal ? nil : own.selfCheck.queues.watch.clusterQueues()
         var found = try await own.runSelfCheck()

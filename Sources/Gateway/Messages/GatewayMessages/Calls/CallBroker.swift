@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Counting
+import Counting
 import Determinism
 import GatewayCluster
 import GatewayRequests
 import HTTPServer
-package import Memberlist
+import Memberlist
 package import MessageBuffers
 import Messaging
 import Reactor
@@ -18,7 +18,7 @@ import TextForms
 ///
 /// `CallQueue` makes the decisions; this class adds the lock, the clock, and the waiting callers.
 package final class CallBroker: Sendable {
-    package struct State {
+    struct State {
         var queue: CallQueue
         /// The callers that wait for a reply, by the numbers of their calls.
         var callers = WaiterTable<CallQueue.Ending>()
@@ -48,7 +48,7 @@ package final class CallBroker: Sendable {
     // MARK: Callers
 
     /// Waits until an application has answered a call.
-    package func answer(_ request: CallRequest) async throws(CallError) -> [UInt8] {
+    func answer(_ request: CallRequest) async throws(CallError) -> [UInt8] {
         // A later version's node would take the application's reply for this node's.
         guard !PeerMethod.isReserved(request.method) else { throw .unknownMethod }
         let start: ContinuousClock.Instant = .now
@@ -185,11 +185,11 @@ package final class CallBroker: Sendable {
     }
 
     /// Reads `callMetrics` or `queryMetrics`, whichever this broker is for.
-    package func readings(_ metrics: [Metric<State>]) -> Readings {
+    func readings(_ metrics: [Metric<State>]) -> Readings {
         state.withLock { Readings(metrics, of: $0) }
     }
 
-    package static let callMetrics: [Metric<State>] = [
+    static let callMetrics: [Metric<State>] = [
         .counter(
             "rpc_calls_ended",
             "Calls to applications of this node, by result.",

@@ -1,28 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayAPI
-package import GatewayCluster
-package import GatewayRequests
+import GatewayCluster
+import GatewayRequests
 import HTTP1
-package import HTTPServer
+import HTTPServer
 import Memberlist
 
 /// `POST /rpc/{member}/{method}`: calls a method of a member.
 ///
 /// With a `MemberChoice` in the query, `*` stands for the owner of its key, or else for its nearest
 /// member.
-package struct CallRoute: Sendable {
+struct CallRoute: Sendable {
     let access: NodeAccess
     let broker: CallBroker
     let admission: AccessControl
 
-    package init(access: NodeAccess, broker: CallBroker, admission: AccessControl) {
-        self.access = access
-        self.broker = broker
-        self.admission = admission
-    }
-
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         router.on(.post, "/rpc/{member}/{method}", for: .send, handle: call)
     }
 

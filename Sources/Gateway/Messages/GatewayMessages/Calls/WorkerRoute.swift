@@ -5,7 +5,7 @@ import GatewayAPI
 import GatewayCluster
 import GatewayRequests
 import HTTP1
-package import HTTPServer
+import HTTPServer
 import JSONText
 import MessageBuffers
 import Messaging
@@ -15,9 +15,9 @@ import TextForms
 /// `GET /rpc/next` and `POST /rpc/{id}/reply`: an application leases calls and answers them.
 ///
 /// `GET /queries/next` and `POST /queries/{id}/answer` do the same for queries.
-package struct WorkerRoute: Sendable {
+struct WorkerRoute: Sendable {
     /// What an application takes.
-    package enum Work: Sendable {
+    enum Work: Sendable {
         case calls
         case queries
 
@@ -32,13 +32,8 @@ package struct WorkerRoute: Sendable {
     let work: Work
     let broker: CallBroker
 
-    package init(work: Work, broker: CallBroker) {
-        self.work = work
-        self.broker = broker
-    }
-
     /// Adds the routes; call it before `CallRoute.add`, whose pattern matches the reply too.
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         switch work {
         case .calls:
             router.on(.get, "/rpc/next", for: .send, handle: next)

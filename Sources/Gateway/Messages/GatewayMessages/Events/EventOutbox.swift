@@ -6,7 +6,6 @@ import GatewayRequests
 import HTTPServer
 import Journal
 import Memberlist
-import MessageBuffers
 import Reactor
 import Serf
 import Synchronization

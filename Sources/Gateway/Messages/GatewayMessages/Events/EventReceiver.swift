@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Journal
+import Journal
 import Serf
 import Synchronization
 
@@ -8,7 +8,7 @@ import Synchronization
 ///
 /// With a journal, it stores how far it has come before readers get an event. So no event is shown
 /// again after a restart. One that a crash hides in between falls into the gap `restarted`.
-package final class EventReceiver: Sendable {
+final class EventReceiver: Sendable {
     /// What readers are to be shown.
     enum Arrival: Equatable, Sendable {
         case event(UserEvent)
@@ -22,7 +22,7 @@ package final class EventReceiver: Sendable {
     private static let senderLimit = 16_384
 
     /// What the journal had at the start.
-    package let marks: EventMarks
+    let marks: EventMarks
     let journal: JournalStore?
     private let positions: Mutex<[String: EventMarks.Position]>
 

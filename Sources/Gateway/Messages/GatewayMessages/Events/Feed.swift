@@ -12,7 +12,6 @@ package import Memberlist
 package import MessageBuffers
 package import Messaging
 import Reactor
-import Serf
 import Synchronization
 
 /// Keeps what a node receives for the clients of its API: the inbox and the log of events.
@@ -59,10 +58,10 @@ package final class Feed: Sendable {
     /// Woken for each event, and `inboxTopic` for each message.
     let eventTopic = Topic()
     let inboxTopic = Topic()
-    package let userEvents: EventReceiver
+    let userEvents: EventReceiver
     private let state: Mutex<State>
     let journal: JournalStore?
-    package let inboxStore: InboxStore?
+    let inboxStore: InboxStore?
     private let fetches: FetchedMessages?
     /// Whether a stream of events has been a reader of messages.
     private let hasStreamed = Atomic(false)
@@ -287,6 +286,7 @@ package final class Feed: Sendable {
     package var hasRoomForMessages: Bool { inboxStore?.hasRoom ?? true }
 
     /// Whether this feed, not the node, acknowledges messages.
+    package var nextSerfEventTime: UInt64? { userEvents.marks.nextSerfTime }
     package var acknowledgesMessages: Bool { inboxStore != nil }
 
     /// Whether the readers would get a message from the next process, if this one took it now.
@@ -300,6 +300,9 @@ package final class Feed: Sendable {
     package func finishStoring(within limit: Duration) async {
         await (ContinuousClock.now + limit).wait { inboxStore?.isStoring != true }
     }
+
+    /// Logs the messages that the journal has not got; call it last.
+    package func reportUnstored() { inboxStore?.reportUnstored() }
 
     /// Why messages cannot be stored at the moment; `nil` without trouble or without a journal.
     package var trouble: JournalError? { inboxStore?.trouble }

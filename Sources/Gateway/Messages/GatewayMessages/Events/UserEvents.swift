@@ -4,8 +4,7 @@ import GatewayAPI
 import GatewayRequests
 import HTTPServer
 import JSONText
-import Journal
-package import Memberlist
+import Memberlist
 import MessageBuffers
 import Reactor
 import Serf
@@ -31,7 +30,7 @@ extension Feed {
     }
 
     /// Adds the events of another member's `EventOutbox`, each once.
-    package func receiveEvents(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError)
+    func receiveEvents(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError)
         -> [UInt8]
     {
         guard let batch = OutboxBatch(bytes) else {

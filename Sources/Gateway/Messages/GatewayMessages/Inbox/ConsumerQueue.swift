@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Counting
+import Counting
 import DequeModule
 import Determinism
 import GatewayRequests
-package import Journal
+import Journal
 import Reactor
 import Synchronization
 
@@ -13,7 +13,7 @@ import Synchronization
 /// The journal decides which messages a consumer gets. A task for each name with waiting requests
 /// asks it for one request after the other, so a message goes to the request that has waited
 /// longest.
-package final class ConsumerQueue: Sendable {
+final class ConsumerQueue: Sendable {
     /// The number of requests that may wait; a further one is refused.
     static let waitingLimit = 1_024
     /// The longest time between a worker's acknowledgement and its next request.
@@ -81,7 +81,7 @@ package final class ConsumerQueue: Sendable {
     private let alarm = Alarm()
     private let state = Mutex(State())
 
-    package init(_ journal: JournalStore) { self.journal = journal }
+    init(_ journal: JournalStore) { self.journal = journal }
 
     private static let metrics: [Metric<State>] = [
         .counter(
@@ -99,9 +99,9 @@ package final class ConsumerQueue: Sendable {
         { $0.stuck },
     ]
 
-    package var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
+    var readings: Readings { state.withLock { Readings(Self.metrics, of: $0) } }
     /// For a node without a journal.
-    package static var noReadings: Readings { Readings(metrics, of: nil) }
+    static var noReadings: Readings { Readings(metrics, of: nil) }
 
     /// Leases messages, or waits for some; `nil` if too many requests wait already, or if the task
     /// is cancelled.
@@ -135,7 +135,7 @@ package final class ConsumerQueue: Sendable {
     }
 
     /// Each self-check calls this, which also sets the gauge.
-    package func findStuck(_ completion: @escaping @Sendable ([StuckConsumer]?) -> Void) {
+    func findStuck(_ completion: @escaping @Sendable ([StuckConsumer]?) -> Void) {
         let occasional: Set<String> = state.withLock { Set($0.hasWaited.filter { !$1 }.keys) }
         journal.perform(.stuckConsumers(occasional: occasional)) { [self] result in
             if case .success(let stuck) = result { state.withLock { $0.stuck = stuck.count } }
@@ -144,7 +144,7 @@ package final class ConsumerQueue: Sendable {
     }
 
     /// Answers all waiting requests now, because the node ends; later ones do not wait.
-    package func endWaits() {
+    func endWaits() {
         state.withLock { $0.isEnding = true }
         wake()
     }
@@ -181,7 +181,7 @@ package final class ConsumerQueue: Sendable {
 
     /// Has all waiting requests look for new messages; after a ping only those that want pings,
     /// because each look waits for the disk.
-    package func wake(isPing: Bool = false) {
+    func wake(isPing: Bool = false) {
         state.withLock { state in
             for line in state.lines.values
             where !isPing || line.requests.contains(where: \.wanted.pings) {

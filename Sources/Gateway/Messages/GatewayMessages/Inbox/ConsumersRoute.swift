@@ -3,20 +3,16 @@
 import GatewayAPI
 import GatewayRequests
 import HTTP1
-package import HTTPServer
-import JSONText
+import HTTPServer
 import Journal
-import Reactor
 
 /// Named consumers of the inbox: `POST /messages/ack`, `GET /consumers`, and
 /// `DELETE /consumers/{name}` with its preview.
-package struct ConsumersRoute: Sendable {
+struct ConsumersRoute: Sendable {
     /// `nil` without a journal.
     let consumers: ConsumerQueue?
 
-    package init(consumers: ConsumerQueue?) { self.consumers = consumers }
-
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         let limit = Deadline.journal()
         router.on(.post, "/messages/ack", for: .send, within: limit, respond: acknowledge)
         router.on(.get, "/consumers", for: .read, within: limit, respond: list)

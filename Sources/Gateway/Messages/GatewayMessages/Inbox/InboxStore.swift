@@ -7,14 +7,13 @@ import Logging
 import Memberlist
 import MessageBuffers
 import Messaging
-import Reactor
 import Synchronization
 
 /// Stores received messages in the journal, and passes them on once they are on the disk.
 ///
 /// It stores one batch at a time, and repeats a batch that fails, so no message overtakes another.
 /// A peer gets no acknowledgement before its messages are stored.
-package final class InboxStore: Sendable {
+final class InboxStore: Sendable {
     /// The size of one batch; a single arrival may be larger.
     private static let batchLimit = Amount(messages: 4_096, bytes: 8 << 20)
     /// Messages that wait and did not come by lane, since lanes have limits of their own.
@@ -187,7 +186,7 @@ package final class InboxStore: Sendable {
     }
 
     /// Logs the messages that wait for a failing journal and that no sender has kept.
-    package func reportUnstored() {
+    func reportUnstored() {
         let count = state.withLock { state in
             guard state.trouble != nil else { return 0 }
             return state.waiting.reduce(0) { $0 + ($1.positions.isEmpty ? $1.messages.count : 0) }

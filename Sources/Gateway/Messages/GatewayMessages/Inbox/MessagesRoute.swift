@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-package import GatewayRequests
+import GatewayRequests
 import HTTP1
-package import HTTPServer
+import HTTPServer
 import JSONText
 import Journal
 import MessageBuffers
@@ -11,7 +11,7 @@ import Messaging
 import Reactor
 
 /// `GET /messages`: the messages that have reached this node.
-package struct MessagesRoute: Sendable {
+struct MessagesRoute: Sendable {
     /// A response ends with the message whose payload reaches this size.
     static let payloadBytes = 1024 * 1024
 
@@ -20,13 +20,7 @@ package struct MessagesRoute: Sendable {
     let consumers: ConsumerQueue?
     let admission: AccessControl
 
-    package init(feed: Feed, consumers: ConsumerQueue?, admission: AccessControl) {
-        self.feed = feed
-        self.consumers = consumers
-        self.admission = admission
-    }
-
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         router.on(.get, "/messages", for: .read, handle: messages)
     }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Counting
+import Counting
 import Determinism
 package import GatewayAPI
-package import GatewayCluster
+import GatewayCluster
 package import GatewayRequests
 import HTTPServer
 package import Journal
-package import Logging
+import Logging
 import Memberlist
 import Reactor
 
@@ -41,7 +41,7 @@ package final class Outbox: Sendable {
     private let follower: KeyFollower
     private let expiry = Alarm()
 
-    package init(
+    init(
         _ journal: JournalStore,
         _ access: NodeAccess,
         _ receipts: DeliveryTracker,
@@ -56,32 +56,32 @@ package final class Outbox: Sendable {
     }
 
     /// The numbers of the outbox and its journal.
-    package var readings: Readings {
+    var readings: Readings {
         results.readings + delivery.readings + follower.readings
             + Readings(JournalStatistics.metrics, of: journal.statistics)
     }
 
     /// For a node without a journal.
-    package static var noReadings: Readings {
+    static var noReadings: Readings {
         OutboxResults.noReadings + OutboxDriver.noReadings + KeyFollower.noReadings
             + Readings(JournalStatistics.metrics, of: nil)
     }
 
     /// Starts with the messages that an earlier process has left.
-    package func start() {
+    func start() {
         Task { await expire() }
         Task { for recipient in try await recipients() { delivery.wake(recipient.name) } }
         follower.check()
     }
 
     /// Starts the deliveries to members that are alive again; call it when the member list changes.
-    package func membersChanged() {
+    func membersChanged() {
         follower.check()
         delivery.membersChanged()
     }
 
     /// Answers the requests that wait, because the API server ends.
-    package func endWaits() { results.waits.end() }
+    func endWaits() { results.waits.end() }
 
     // MARK: What waits
 

@@ -2,9 +2,9 @@
 
 package import Counting
 import Determinism
-package import GatewayCluster
+import GatewayCluster
 import Journal
-package import Memberlist
+import Memberlist
 import MessageBuffers
 import OutboxProtocol
 import Reactor
@@ -13,7 +13,7 @@ import Synchronization
 /// Puts the durable messages of other members into the inbox, each once.
 ///
 /// It answers `pingd.deliver`, `pingd.deliver-next` and `pingd.deliver-checked`.
-package final class OutboxReceiver: NodeFeature {
+final class OutboxReceiver: NodeFeature {
     /// What the inbox has made of a batch.
     private struct Outcome {
         /// The first messages, which it has now; it has no room for the others.
@@ -36,7 +36,7 @@ package final class OutboxReceiver: NodeFeature {
     private let queue = ReorderQueue()
     private let state = Mutex(State())
 
-    package init(_ feed: Feed, node: any ClusterNode) { (self.feed, self.node) = (feed, node) }
+    init(_ feed: Feed, node: any ClusterNode) { (self.feed, self.node) = (feed, node) }
 
     private var backlog: Int { feed.journal?.statistics.backlog.total.messages ?? 0 }
 
@@ -56,24 +56,23 @@ package final class OutboxReceiver: NodeFeature {
         }
     ]
 
-    package func add(to methods: inout PeerMethods) {
+    func add(to methods: inout PeerMethods) {
         methods.on(.deliver, answer)
         methods.on(.deliverNext, answerNext)
         methods.on(.deliverChecked, answerChecked)
     }
 
-    package var readings: Readings { Readings(Self.metrics, of: isFull) }
+    var readings: Readings { Readings(Self.metrics, of: isFull) }
 
     /// Stores a batch; its sender keeps the messages until this returns.
-    package func answer(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8]
-    {
+    func answer(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
         guard let batch = OutboxBatch(bytes) else { throw .failed(OutboxBatch.refusal) }
         let reply = OutboxReply(to: batch.identity, await outboxes(of: request.caller))
         return try await accept(batch, of: request.caller, token: 0, reply)
     }
 
     /// Stores a batch directly after the one that its header names, or not at all.
-    package func answerNext(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError)
+    func answerNext(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError)
         -> [UInt8]
     {
         guard let header = NextBatchHeader(bytes) else { throw .failed(OutboxBatch.refusal) }

@@ -1,25 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayAPI
-package import GatewayCluster
+import GatewayCluster
 import GatewayRequests
 import HTTP1
-package import HTTPServer
+import HTTPServer
 package import Journal
 import Reactor
 
 /// `GET /outbox` lists the durable messages that wait; `DELETE /outbox/{name}` cancels a member's.
-package struct OutboxRoute: Sendable {
+struct OutboxRoute: Sendable {
     /// `nil` without a journal.
     let outbox: Outbox?
     let roster: Roster
 
-    package init(outbox: Outbox?, roster: Roster) {
-        self.outbox = outbox
-        self.roster = roster
-    }
-
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         router.on(.get, "/outbox", for: .read, within: .journal(), respond: list)
         // A full share takes a hundred commits.
         let limit = Deadline.journal(after: .seconds(25))

@@ -2,20 +2,19 @@
 
 import GatewayCluster
 import GatewayRequests
-package import Memberlist
-package import Serf
+import Memberlist
+import Serf
 import Wire
 
 /// Has applications answer the queries of members, this node's own included.
 ///
 /// A query that no application takes is not answered.
-package struct QueryResponder: Sendable {
+struct QueryResponder: Sendable {
     let access: NodeAccess
     let broker: CallBroker
 
     /// Answers a query that comes over a lane.
-    package func answer(_ body: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8]
-    {
+    func answer(_ body: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
         guard let query = QueryMessage(body) else { throw .failed("the request is not a query") }
         // Without a worker the member is silent, also when the query cannot wait for one.
         try? await broker.awaitWorker(of: query.name, within: request.timeout)
@@ -31,7 +30,7 @@ package struct QueryResponder: Sendable {
     }
 
     /// Takes a query of a Serf cluster; call this on the gossip thread.
-    package func take(_ query: GossipQuery) {
+    func take(_ query: GossipQuery) {
         guard broker.isServed(query.name.text) else { return }
         let timeout = min(.nanoseconds(max(0, query.timeout)), SerfQuery.longestTimeout)
         let limit = QueryResponse.payloadLimit(

@@ -1,29 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-package import GatewayCluster
+import GatewayCluster
 import GatewayRequests
 import HTTP1
-package import HTTPServer
+import HTTPServer
 import Memberlist
 
 /// `POST /send/batch` sends a message for each line of its body: all lines, or none.
 ///
 /// A batch is one job for a traffic thread, or one commit of the journal. Its messages have no
 /// entries in the `DeliveryTracker`.
-package struct BatchRoute: Sendable {
+struct BatchRoute: Sendable {
     let access: NodeAccess
     let keys: Idempotency
     /// `nil` without a journal.
     let outbox: Outbox?
 
-    package init(access: NodeAccess, keys: Idempotency, outbox: Outbox?) {
-        self.access = access
-        self.keys = keys
-        self.outbox = outbox
-    }
-
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         router.on(.post, "/send/batch", for: .send, handle: send)
     }
 

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Counting
+import Counting
 import DequeModule
-import Determinism
 import GatewayAPI
-import GatewayRequests
 import Journal
 import Memberlist
 import MessageBuffers
@@ -14,11 +12,11 @@ import Synchronization
 /// Tracks how far sent messages have come, for `GET /send/{id}` and for `receipt` events.
 ///
 /// Any thread may use it.
-package final class DeliveryTracker: Sendable {
+final class DeliveryTracker: Sendable {
     private let feed: Feed
     private let messages = Mutex(SentMessageCache())
 
-    package init(feed: Feed) { self.feed = feed }
+    init(feed: Feed) { self.feed = feed }
 
     subscript(id: String) -> SentMessage? { messages.withLock { $0[id] } }
 
@@ -59,7 +57,7 @@ package final class DeliveryTracker: Sendable {
         .gauge("sends_remembered_bytes", "Approximate bytes of those results.") { $0.bytes },
     ]
 
-    package var readings: Readings { messages.withLock { Readings(Self.metrics, of: $0) } }
+    var readings: Readings { messages.withLock { Readings(Self.metrics, of: $0) } }
 }
 
 /// The newest messages that the node has sent, by their id.

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Counting
+import Counting
 import GatewayAPI
 import GatewayRequests
 import HTTP1
 import HTTPServer
 import JSONText
-package import Journal
+import Journal
 import Synchronization
 import WireSecurity
 
@@ -14,7 +14,7 @@ import WireSecurity
 ///
 /// The first request is carried out and its response stored; a repetition gets that response. A
 /// response that says that nothing was done is not stored, so the client can try again.
-package final class Idempotency: Sendable {
+final class Idempotency: Sendable {
     private struct Counts: Sendable {
         var claimed: UInt64 = 0
         var replayed: UInt64 = 0
@@ -29,7 +29,7 @@ package final class Idempotency: Sendable {
     private let running = Mutex<[String: [UInt8]]>([:])
     private let counts = Mutex(Counts())
 
-    package init(_ journal: JournalStore?) { store = IdempotencyStore(journal) }
+    init(_ journal: JournalStore?) { store = IdempotencyStore(journal) }
 
     /// Carries out a request, which may have a key.
     ///
@@ -154,7 +154,7 @@ package final class Idempotency: Sendable {
         },
     ]
 
-    package var readings: Readings {
+    var readings: Readings {
         Readings(Self.metrics, of: (counts.withLock { $0 }, store.count))
     }
 }

@@ -2,33 +2,31 @@
 
 import Determinism
 import GatewayAPI
-package import GatewayCluster
+import GatewayCluster
 import GatewayRequests
 import HTTP1
-package import HTTPServer
-import JSONText
+import HTTPServer
 import Journal
 import Memberlist
 import Reactor
 
 /// `POST /send` sends a message to one, several or all other members; `GET /send/{id}` reports what
 /// became of it.
-package final class SendRoute: Sendable {
+final class SendRoute: Sendable {
     let access: NodeAccess
     let receipts: DeliveryTracker
     let keys: Idempotency
     /// `nil` without a journal.
     let outbox: Outbox?
 
-    package init(access: NodeAccess, receipts: DeliveryTracker, keys: Idempotency, outbox: Outbox?)
-    {
+    init(access: NodeAccess, receipts: DeliveryTracker, keys: Idempotency, outbox: Outbox?) {
         self.access = access
         self.receipts = receipts
         self.keys = keys
         self.outbox = outbox
     }
 
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         router.on(.post, "/send", for: .send, handle: send)
         router.on(.get, "/send/{id}", for: .read, handle: report)
     }
@@ -110,16 +108,11 @@ private final class Posting: Sendable {
 }
 
 /// `POST /broadcast`: sends a small message to the other members, and waits for none of them.
-package struct BroadcastRoute: Sendable {
+struct BroadcastRoute: Sendable {
     let access: NodeAccess
     let keys: Idempotency
 
-    package init(access: NodeAccess, keys: Idempotency) {
-        self.access = access
-        self.keys = keys
-    }
-
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         router.on(.post, "/broadcast", for: .send, handle: broadcast)
     }
 

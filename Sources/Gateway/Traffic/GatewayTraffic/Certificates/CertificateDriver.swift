@@ -1,24 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ACME
-package import Counting
+import Counting
 import Determinism
-package import Findings
-import GatewayAPI
-package import GatewayCluster
+import Findings
+import GatewayCluster
 import GatewayRequests
-package import HTTPServer
-package import Logging
+import HTTPServer
+import Logging
 import Memberlist
 import Reactor
 import Synchronization
-import TLS
 
 /// Keeps a certificate for each published host that has none in a file (`--public-acme`).
 ///
 /// After each change, and when a time has come, it begins the work of one `Round`. Visitors never
 /// wait for any of it.
-package final class CertificateDriver: NodeFeature {
+final class CertificateDriver: NodeFeature {
     /// What the rounds publish, so that no reader waits for one.
     private struct Statistics: Sendable {
         var issued: UInt64 = 0
@@ -66,11 +64,11 @@ package final class CertificateDriver: NodeFeature {
     private let isRunning = Atomic<Bool>(false)
     private let isSaving = Atomic<Bool>(false)
 
-    package init(
+    init(
         _ access: NodeAccess,
-        editor: MetadataEditor,
-        sites: PublicRoute,
-        version: String,
+        _ editor: MetadataEditor,
+        _ sites: PublicRoute,
+        _ version: String,
         logger: Logger
     ) {
         let run = UInt64.random(in: 1...UInt64(UInt32.max))
@@ -84,18 +82,18 @@ package final class CertificateDriver: NodeFeature {
         sites.answerChallenges { [state] host, token in state.answer(to: token, at: host) }
     }
 
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         CertificatesRoute(self).add(to: &router)
     }
 
-    package func add(to methods: inout PeerMethods) {
+    func add(to methods: inout PeerMethods) {
         methods.on(.certificates) { [sharing] body, call throws(CallError) in
             try sharing.answer(body, from: call.caller)
         }
     }
 
     /// Applies the settings at the start and at a reload; stored certificates are served at once.
-    package func adopt(_ given: PublicSettings) {
+    func adopt(_ given: PublicSettings) {
         let published = given.withJudgedFiles
         let client = published.acme.map {
             ACMEClient($0, state: state, version: version, logger: logger)
@@ -113,14 +111,14 @@ package final class CertificateDriver: NodeFeature {
         if !isRunning.exchange(true, ordering: .relaxed) { Task { await run() } }
     }
 
-    package func membersChanged() { state.wake() }
+    func membersChanged() { state.wake() }
 
     /// Ends the rounds and the orders.
-    package func stop() { state.end() }
+    func stop() { state.end() }
 
-    package var readings: Readings { statistics.withLock { Readings(Self.metrics, of: $0) } }
+    var readings: Readings { statistics.withLock { Readings(Self.metrics, of: $0) } }
 
-    package var facts: CertificateFacts {
+    var facts: CertificateFacts {
         var facts = statistics.withLock(\.facts)
         facts.add(filesOf: sites)
         facts.storeFailure = facts.storeFailure ?? state.storeHang?.words

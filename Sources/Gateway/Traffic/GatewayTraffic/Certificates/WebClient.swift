@@ -2,7 +2,6 @@
 
 import ACME
 import Determinism
-import GatewayRequests
 import HTTP1
 import HTTPClient
 import Reactor

@@ -2,21 +2,18 @@
 
 import Determinism
 import GatewayAPI
-package import GatewayCluster
+import GatewayCluster
 import GatewayRequests
-package import Logging
-package import Memberlist
-package import Reactor
-import ServiceRouting
+import Logging
+import Memberlist
+import Reactor
 import Synchronization
 
 /// Forwards TCP connections from the listeners of `--forward`, and to local `tcp://` services.
-package final class Forwarder: NodeFeature {
+final class Forwarder: NodeFeature {
     /// A list of forwards with their sockets, so that `adopt` cannot fail.
-    package struct Plan: Sendable {
+    struct Plan: Sendable {
         fileprivate var sockets: [Forward: ForwardSocket] = [:]
-
-        package init() {}
     }
 
     let access: NodeAccess
@@ -31,7 +28,7 @@ package final class Forwarder: NodeFeature {
     private let plan = Mutex(Plan())
 
     /// Shares the balancers, limits and counts of `proxy`.
-    package init(beside proxy: RequestProxy, sockets: ListenerStore, logger: Logger) {
+    init(beside proxy: RequestProxy, sockets: ListenerStore, logger: Logger) {
         self.sockets = sockets
         access = proxy.access
         traffic = proxy.traffic
@@ -55,18 +52,18 @@ package final class Forwarder: NodeFeature {
     // MARK: Connections of clients
 
     /// Where the forwards listen, with the ports that the system has chosen.
-    package var addresses: [String] {
+    var addresses: [String] {
         plan.withLock { $0.sockets.values.map { "\($0.listening.address)" } }
     }
 
     var forwards: [Forward] { plan.withLock { Array($0.sockets.keys) } }
 
-    package func add(to methods: inout PeerMethods) {
+    func add(to methods: inout PeerMethods) {
         methods.onStreamed(.connect, take)
     }
 
     /// Binds the addresses that are new; nothing else changes yet.
-    package func prepare(_ forwards: [Forward]) throws(ForwardError) -> Plan {
+    func prepare(_ forwards: [Forward]) throws(ForwardError) -> Plan {
         let present: Plan = plan.withLock { $0 }
         var next = Plan()
         for forward in forwards {
@@ -82,7 +79,7 @@ package final class Forwarder: NodeFeature {
     }
 
     /// Replaces the forwards, and resets the connections of those that are gone.
-    package func adopt(_ next: Plan) {
+    func adopt(_ next: Plan) {
         let former: Plan = listen(next)
         let addresses = Set<SocketAddress>(next.sockets.keys.map(\.address))
         for forward in former.sockets.keys where !addresses.contains(forward.address) {
@@ -108,12 +105,12 @@ package final class Forwarder: NodeFeature {
     }
 
     /// Waits for the exchanges that are under way now, while new connections are served.
-    package func finishExchanges(within limit: Duration) async {
+    func finishExchanges(within limit: Duration) async {
         await awaitEachLoop { $0.finishExchanges(within: limit, then: $1) }
     }
 
     /// Closes the listeners, and resets each connection after its last exchange.
-    package func close() async {
+    func close() async {
         onEachLoop { for listener in $0.listeners { listener.acceptWaiting() } }
         _ = listen(Plan())
         await awaitEachLoop { $0.endConnections(then: $1) }
@@ -153,7 +150,7 @@ package final class Forwarder: NodeFeature {
     // MARK: Connections of members
 
     /// Serves the method `pingd.connect` on the traffic thread of its caller.
-    package func take(_ call: IncomingCall) -> CallListener {
+    func take(_ call: IncomingCall) -> CallListener {
         guard let loop = EventLoop.current else { preconditionFailure("a call outside a loop") }
         let target: ServiceCall.Target? = call.isStreamed ? ServiceCall(call.body)?.target : nil
         let egress = ForwardEgress(call.handle, among: connections(on: loop))

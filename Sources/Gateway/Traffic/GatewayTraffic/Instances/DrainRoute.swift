@@ -2,10 +2,10 @@
 
 import Determinism
 import GatewayAPI
-package import GatewayCluster
+import GatewayCluster
 import GatewayRequests
 import HTTP1
-package import HTTPServer
+import HTTPServer
 import Memberlist
 import Reactor
 import ServiceRouting
@@ -13,19 +13,14 @@ import ServiceRouting
 /// `POST /services/{name}/drain` and `/resume`: takes this node's instances out, or puts them back.
 ///
 /// Both respond when the next step of a rolling restart can follow.
-package struct DrainRoute: Sendable {
+struct DrainRoute: Sendable {
     /// How long a drain waits for the connections that it has reset.
     private static let resetTime: Duration = .seconds(1)
 
     let roster: Roster
     let services: LocalServices
 
-    package init(roster: Roster, services: LocalServices) {
-        self.roster = roster
-        self.services = services
-    }
-
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         router.on(.post, "/services/{name}/drain", for: .operate, handle: drain)
         router.on(.post, "/services/{name}/resume", for: .operate, handle: resume)
     }
@@ -93,7 +88,7 @@ package struct DrainRoute: Sendable {
             await services.wait(atMost: timeout) { table in
                 names.allSatisfy { table[$0].map { isDone($0, table) } ?? true }
             }
-            await services.tellMembers()
+            await services.announcer.awaitGossip()
             if isStored, await services.store?.flush(within: Deadline.storeTimeout) == false {
                 throw .instancesNotStored
             }

@@ -2,25 +2,19 @@
 
 import Determinism
 import GatewayAPI
-package import GatewayCluster
+import GatewayCluster
 import GatewayRequests
 import HTTP1
-package import HTTPServer
-import Memberlist
+import HTTPServer
 import Reactor
 import ServiceRouting
 
 /// `/services/{name}/instances/{id}`: shows, registers and removes one instance of this node.
-package struct InstancesRoute: Sendable {
+struct InstancesRoute: Sendable {
     let roster: Roster
     let services: LocalServices
 
-    package init(roster: Roster, services: LocalServices) {
-        self.roster = roster
-        self.services = services
-    }
-
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         router.on(.get, "/services/{name}/instances/{id}", for: .read, respond: show)
         router.on(.put, "/services/{name}/instances/{id}", for: .operate, handle: register)
         router.on(.delete, "/services/{name}/instances/{id}", for: .operate, handle: remove)
@@ -50,7 +44,7 @@ package struct InstancesRoute: Sendable {
                 await services.wait(atMost: timeout) {
                     $0.isSettled(name) || $0[name]?.state ?? .draining == .draining
                 }
-                if services.table.isSettled(name) { await services.tellMembers() }
+                if services.table.isSettled(name) { await services.announcer.awaitGossip() }
             }
             return Response(isNew ? .created : .ok, json: try body(of: name, isStored: isStored))
         }
@@ -92,7 +86,7 @@ package struct InstancesRoute: Sendable {
         }
         return .task(.instances(after: timeout)) {
             await services.wait(atMost: timeout) { $0[name]?.drain != .removed }
-            await services.tellMembers()
+            await services.announcer.awaitGossip()
             var after: OwnInstanceBody = before
             after.stored = await services.store?.flush(within: Deadline.storeTimeout) == true
             after.open = services.table[name]?.open ?? 0

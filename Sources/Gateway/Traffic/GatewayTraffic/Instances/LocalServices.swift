@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-package import GatewayCluster
-package import GatewayRequests
+import GatewayCluster
+import GatewayRequests
 import HTTP1
-package import HTTPServer
-package import Logging
-import Memberlist
-package import Messaging
+import HTTPServer
+import Logging
+import Messaging
 import Reactor
 import ServiceRouting
 import Synchronization
 
 /// Owns the `InstanceTable`: announces, stores and logs its changes, and hands requests to it.
-package final class LocalServices: NodeFeature {
+final class LocalServices: NodeFeature {
     typealias Condition = @Sendable (InstanceTable) -> Bool
 
     private struct State: Sendable {
@@ -36,7 +35,7 @@ package final class LocalServices: NodeFeature {
     /// `nil` without a journal.
     let store: InstanceStore?
     private let state = Mutex(State())
-    private let announcer: ServiceAnnouncer
+    let announcer: ServiceAnnouncer
     /// Gives its limits and counts to the instances; `nil` for a node that proxies no requests.
     let proxy: ProxyBackend?
     let openRequests: OpenRequests
@@ -47,26 +46,24 @@ package final class LocalServices: NodeFeature {
     private let hasTagRules = Atomic<Bool>(false)
     private let isEnding = Atomic<Bool>(false)
     let admissions = AdmissionCache()
-    package let loops: TrafficLoops
+    let loops: TrafficLoops
     private let denials = RepeatedWarning()
 
-    /// With `awaitsRules`, nothing is proxied before the first settings.
-    package init(
-        announcer: ServiceAnnouncer,
-        proxy: ProxyBackend?,
-        store: InstanceStore?,
-        access: NodeAccess,
-        awaitsRules: Bool,
+    init(
+        _ access: NodeAccess,
+        _ parts: TrafficFeature.Parts,
+        _ announcer: ServiceAnnouncer,
         logger: Logger
     ) {
         self.announcer = announcer
-        self.proxy = proxy
+        proxy = parts.proxy.map { ProxyBackend($0, of: access.roster.localName) }
+        if let loop = access.node.loops.first { proxy?.run(on: loop) }
         loops = proxy?.loops ?? TrafficLoops()
-        self.store = store
+        store = parts.instances
         self.logger = logger
         roster = access.roster
         openRequests = access.openRequests
-        if awaitsRules { state.withLock { $0.access = nil } }
+        if parts.hasServiceRules { state.withLock { $0.access = nil } }
         // Members may call the upstream before the settings come; those report a failure.
         var first = ServiceSettings()
         first.upstream = proxy?.settings.upstream
@@ -75,12 +72,8 @@ package final class LocalServices: NodeFeature {
         state.withLock { try? $0.table.adopt(factory) }
     }
 
-    /// The requests that this node proxies to its applications.
-    package var open: Int { table.all.reduce(0) { $0 + $1.open } }
     /// The ids of instances that have expired without a successor, by service.
     var expired: [ServiceName: InstanceID] { table.unrenewed(at: MonotonicClock.now) }
-    /// Why a `tcp://` instance with a persistent drain fails its check, by service.
-    package var failingStandbys: [String: String] { table.failingStandbys }
 
     var table: InstanceTable { state.withLock { $0.table } }
     var settings: ServiceSettings? { state.withLock { $0.settings } }
@@ -102,12 +95,12 @@ package final class LocalServices: NodeFeature {
         )
     }
 
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         DrainRoute(roster: roster, services: self).add(to: &router)
         InstancesRoute(roster: roster, services: self).add(to: &router)
     }
 
-    package func add(to methods: inout PeerMethods) {
+    func add(to methods: inout PeerMethods) {
         if proxy != nil { methods.onStreamed(.proxy, takeForUpstream) }
         methods.onStreamed(.service, take)
     }
@@ -115,7 +108,7 @@ package final class LocalServices: NodeFeature {
     // MARK: Changes
 
     /// Applies the settings, and the first time also what the journal has.
-    package func adopt(_ settings: ServiceSettings) throws(Problem) {
+    func adopt(_ settings: ServiceSettings) throws(Problem) {
         guard let factory = factory(settings) else { return }
         try state.withLock { state throws(Problem) in
             admissions.invalidate()
@@ -243,18 +236,15 @@ package final class LocalServices: NodeFeature {
         state.withLock { $0.waiters[ObjectIdentifier(waiter)] = nil }
     }
 
-    package func awaitFirstChecks() async {
+    func awaitFirstChecks() async {
         await wait(atMost: Self.firstCheckTime) { table in
             table.all.allSatisfy { $0.shown != .starting || $0.name == .upstream }
         }
-        await tellMembers()
+        await announcer.awaitGossip()
     }
 
-    /// Returns when gossip has passed the present states on, or after `ServiceAnnouncer.timeout`.
-    func tellMembers() async { await announcer.awaitGossip() }
-
     /// Begins the `FinalDrain`, and waits until the members have heard it.
-    package func drain(for ending: MemberEnding) async {
+    func drain(for ending: MemberEnding) async {
         isEnding.store(true, ordering: .relaxed)
         let hasServices: Bool = state.withLock { state in
             if state.finalDrain?.ending != .leave { state.finalDrain = FinalDrain(ending) }
@@ -262,16 +252,16 @@ package final class LocalServices: NodeFeature {
         }
         guard hasServices else { return }
         try? change { _, _ in }
-        await tellMembers()
+        await announcer.awaitGossip()
     }
 
     /// Ends the WebSockets, event streams and forwarded connections of all instances.
-    package func endStreams() {
+    func endStreams() {
         for application in table.all.flatMap(\.applications) { application.endStreams() }
     }
 
     /// Ends the checks; the journal keeps what it has.
-    package func stop() {
+    func stop() {
         _ = state.withLock { exchange(&$0, with: State()) }
         admissions.invalidate()
     }
@@ -316,7 +306,7 @@ package final class LocalServices: NodeFeature {
     }
 
     /// Returns those of each service's callers that the rules would refuse.
-    package func refused(among callers: [String: Set<String>]) -> [String: [String]] {
+    func refused(among callers: [String: Set<String>]) -> [String: [String]] {
         let (access, table) = state.withLock { ($0.access, $0.table) }
         return access?.refused(among: callers, at: table, roster) ?? [:]
     }
@@ -341,7 +331,7 @@ package final class LocalServices: NodeFeature {
     }
 
     /// Applies the rules that name tags to open requests, soon; a member may have lost its tag.
-    package func membersChanged() {
+    func membersChanged() {
         if isEnding.load(ordering: .relaxed) { advance() }
         guard hasTagRules.load(ordering: .relaxed) else { return }
         admissions.invalidate()

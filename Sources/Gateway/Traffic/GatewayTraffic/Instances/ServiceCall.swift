@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTP1
-package import Memberlist
+import Memberlist
 import Messaging
-import Reactor
 import ServiceRouting
 
 /// The body of the method `pingd.service`: a byte of length, `NAME` or `NAME/ID`, and the frames.
@@ -45,7 +44,7 @@ struct ServiceCall {
 /// Serves the calls that carry HTTP requests, on the traffic thread of their caller.
 extension LocalServices: Applications {
     /// Serves the method `pingd.service`.
-    package func take(_ call: IncomingCall) -> CallListener {
+    func take(_ call: IncomingCall) -> CallListener {
         guard let parts = ServiceCall(call.body), let proxy else {
             let refusal = ProxyRefusal(.unreachable, "It has no such service; try again.")
             call.handle.perform(
@@ -65,7 +64,7 @@ extension LocalServices: Applications {
     }
 
     /// Serves the method `pingd.proxy`.
-    package func takeForUpstream(_ call: IncomingCall) -> CallListener {
+    func takeForUpstream(_ call: IncomingCall) -> CallListener {
         ProxyEgress.serve(
             call,
             call.body,

@@ -6,7 +6,6 @@ import HTTPClient
 import HTTPServer
 import Memberlist
 import Reactor
-import ServiceRouting
 
 /// One request to an application, between its `Client` and a `Transport`; it stays on their loop.
 ///

@@ -62,7 +62,7 @@ final class ExchangePool: LoopGuest {
 /// The loops that carry a node's requests and forwarded connections.
 ///
 /// Requests register nowhere. Rare work, such as a drain, has each loop look through its own.
-package final class TrafficLoops: Sendable {
+final class TrafficLoops: Sendable {
     /// Calls `finish` when the last loop has let go of it, also one that has ended.
     private final class Search<Found: Sendable>: Sendable {
         let found = Mutex<[Found]>([])
@@ -74,8 +74,6 @@ package final class TrafficLoops: Sendable {
     }
 
     private let remotes = Mutex<[LoopRemote]>([])
-
-    package init() {}
 
     func add(_ loop: EventLoop) {
         let remote: LoopRemote = loop.remote

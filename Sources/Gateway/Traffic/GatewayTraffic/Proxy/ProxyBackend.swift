@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Counting
+import Counting
 import Determinism
 import GatewayAPI
 import HTTP1
 package import HTTPClient
-package import Reactor
+import Reactor
 import Synchronization
 package import TLS
 
@@ -41,7 +41,7 @@ package struct ProxySettings: Sendable, Equatable {
 /// Decides what of a request reaches an application beside this node, and holds its client.
 ///
 /// A node has one without an application, from which `serving` makes one for each.
-package final class ProxyBackend: Sendable {
+final class ProxyBackend: Sendable {
     let settings: ProxySettings
     private let name: String
     /// What this node adds to `Via`.
@@ -51,12 +51,12 @@ package final class ProxyBackend: Sendable {
     let upstream: UpstreamClient?
     private let thread: UpstreamThread
 
-    package let counts: ProxyCounts
-    package let streams: StreamLimit
+    let counts: ProxyCounts
+    let streams: StreamLimit
     let loops: TrafficLoops
 
     /// `name` is this node's.
-    package init(_ settings: ProxySettings, of name: String) {
+    init(_ settings: ProxySettings, of name: String) {
         self.settings = settings
         self.name = name
         via = "1.1 \(ViaName.token(of: name))"
@@ -87,13 +87,10 @@ package final class ProxyBackend: Sendable {
         return ProxyBackend(self, for: try thread.client(client))
     }
 
-    /// How long a client of this node waits for another member, whose `timeout` is unknown here.
-    package var responseTimeout: Duration { settings.timeout + RequestProxy.timeoutMargin }
-
     /// Has a loop of the node run the checks of applications, which spares them a thread.
-    package func run(on loop: LoopRemote) { thread.share(loop) }
+    func run(on loop: LoopRemote) { thread.share(loop) }
 
-    package func stop() { thread.stop() }
+    func stop() { thread.stop() }
 
     /// Returns the request for the application, or throws why `caller` may not make it.
     ///
@@ -176,7 +173,7 @@ package final class ProxyBackend: Sendable {
 }
 
 /// Counts the requests that were proxied to members, and to the application beside this node.
-package final class ProxyCounts: Sendable {
+final class ProxyCounts: Sendable {
     final class Number: Sendable {
         private let number = Atomic<UInt64>(0)
 
@@ -206,8 +203,6 @@ package final class ProxyCounts: Sendable {
     let forwardsRefused = Number()
     /// Connections of members to `tcp://` services.
     let forwardsServed = Number()
-
-    package init() {}
 
     private static let metrics: [Metric<ProxyCounts>] = [
         .counter("proxy_requests", "Clients' requests to /proxy.") { $0.requests.value },
@@ -245,5 +240,5 @@ package final class ProxyCounts: Sendable {
         },
     ]
 
-    package var readings: Readings { Readings(Self.metrics, of: self) }
+    var readings: Readings { Readings(Self.metrics, of: self) }
 }

@@ -9,12 +9,12 @@ import Reactor
 import TextForms
 
 /// Rewrites the heads of proxied requests and responses.
-package struct ProxyHead: Sendable {
+struct ProxyHead: Sendable {
     /// This node's name as `Via` has it.
     private let token: String
     private let (viaHTTP10, viaHTTP11): (String, String)
 
-    package init(name: String) {
+    init(name: String) {
         token = ViaName.token(of: name)
         viaHTTP10 = "1.0 \(token)"
         viaHTTP11 = "1.1 \(token)"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayCluster
-package import GatewayRequests
+import GatewayRequests
 import HTTP1
-package import HTTPServer
+import HTTPServer
 import Memberlist
 import ServiceRouting
 import TextForms
@@ -12,9 +12,9 @@ import TextForms
 ///
 /// `/services/{name}/proxy/{path}` and a host like `api.localhost` do the same with a healthy
 /// instance of a service.
-package struct ProxyRoute: Sendable {
+struct ProxyRoute: Sendable {
     /// Which requests of a server are proxied.
-    package enum Scope: Equatable, Sendable {
+    enum Scope: Equatable, Sendable {
         case all
         /// Those for this host.
         case host(String)
@@ -30,20 +30,15 @@ package struct ProxyRoute: Sendable {
     /// Whether `Authorization` is a token for this node, which the application must not see.
     let takesTokens: @Sendable () -> Bool
 
-    package init(
-        scope: Scope,
-        proxy: RequestProxy,
-        heads: ProxyHead,
-        takesTokens: @escaping @Sendable () -> Bool
-    ) {
+    init(_ scope: Scope, _ proxy: RequestProxy, _ api: AccessControl) {
         self.scope = scope
         self.proxy = proxy
-        self.heads = heads
-        self.takesTokens = takesTokens
+        heads = ProxyHead(name: proxy.access.roster.localName)
+        takesTokens = api.takesTokens
     }
 
     /// `hosts` says which hosts name services.
-    package func add(to router: inout Router, hosts: AccessControl) {
+    func add(to router: inout Router, hosts: AccessControl) {
         for pattern in ["/proxy/{member}", "/proxy/{member}/{path...}"] {
             router.onStreamed(pattern, for: .send, handler(toMember))
         }
@@ -156,12 +151,6 @@ final class ProxyView: Sendable {
     private let heads: ProxyHead
     private let target: ApplicationTarget
     private let hidesToken: Bool
-
-    init(heads: ProxyHead, target: ApplicationTarget, hidesToken: Bool) {
-        self.heads = heads
-        self.target = target
-        self.hidesToken = hidesToken
-    }
 
     func pass(_ request: Request) throws(Problem) -> Head {
         try heads.pass(request, at: target, hidesToken: hidesToken)

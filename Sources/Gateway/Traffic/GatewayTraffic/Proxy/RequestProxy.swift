@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayAPI
-package import GatewayCluster
+import GatewayCluster
 import GatewayRequests
 import HTTP1
 import HTTPServer
-package import Logging
-import Memberlist
-import Reactor
+import Logging
 import ServiceRouting
 
 /// Where a request has come in, with what its listener changes in heads.
@@ -19,7 +16,7 @@ enum Entrance: Sendable {
 }
 
 /// Begins the requests of all listeners to applications.
-package final class RequestProxy: Sendable {
+final class RequestProxy: Sendable {
     enum Destination: Sendable {
         /// The application that this member has as its upstream.
         indirect case member(String)
@@ -41,30 +38,22 @@ package final class RequestProxy: Sendable {
     let monitor: RequestMonitor
     let services: LocalServices
     let disk: SpoolDisk
-    /// How long nothing may happen before the response begins.
+    /// How long nothing may happen before the response begins; other members' times are unknown.
     private let timeout: Duration
     private let uploads: BufferedUpload.Budget
 
-    package init(
-        access: NodeAccess,
-        services: LocalServices,
-        traffic: ServiceTraffic,
-        streams: StreamLimit,
-        monitor: RequestMonitor,
-        counts: ProxyCounts,
-        timeout: Duration,
-        logger: Logger
-    ) {
+    init(_ access: NodeAccess, _ services: LocalServices, _ monitor: RequestMonitor, logger: Logger)
+    {
         self.access = access
+        self.services = services
+        self.monitor = monitor
         openRequests = access.openRequests
-        self.traffic = traffic
-        self.streams = streams
-        self.timeout = timeout
+        streams = services.proxy?.streams ?? StreamLimit()
+        counts = services.proxy?.counts ?? ProxyCounts()
+        traffic = ServiceTraffic(access, streams, counts, services.loops)
+        timeout = (services.proxy?.settings ?? ProxySettings()).timeout + Self.timeoutMargin
         disk = SpoolDisk(logger: logger)
         uploads = BufferedUpload.Budget(disk: disk)
-        self.counts = counts
-        self.monitor = monitor
-        self.services = services
     }
 
     func timeout(of site: SiteView?) -> Duration {
@@ -170,9 +159,6 @@ package final class RequestProxy: Sendable {
         exchange.open(head, body, from: ingress)
         return exchange
     }
-
-    /// Whether the disk for slow visitors hangs.
-    var isBufferHanging: Bool { disk.isHanging }
 
     /// Counts a request that reaches no application, and responds to it.
     func refuse(_ request: Request, at site: SiteView?, _ problem: Problem, _ begun: RequestOutcome)

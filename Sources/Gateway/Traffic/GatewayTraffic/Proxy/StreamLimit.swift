@@ -8,7 +8,7 @@ import Synchronization
 ///
 /// Each holds a descriptor. No service can take all of them, and a part is always left for the API,
 /// the lanes and the journal.
-package final class StreamLimit: Sendable {
+final class StreamLimit: Sendable {
     /// Whose streams are counted together.
     enum Key: Hashable, Sendable {
         /// From this node's clients to a service, or to a member's upstream.
@@ -74,19 +74,19 @@ package final class StreamLimit: Sendable {
         deinit { share.release() }
     }
 
-    package static let standard: Int = 16_384
+    static let standard: Int = 16_384
 
     private let totals: Totals
     private let shares = ObjectRegistry<Key, Share>()
 
-    package init(_ each: Int = standard, descriptors: Int = Descriptor.limit) {
+    init(_ each: Int = standard, descriptors: Int = Descriptor.limit) {
         totals = Totals(each: each, descriptors: descriptors)
     }
 
     var budget: DescriptorBudget { totals.budget }
 
     /// Changes the limit of each service; open streams stay.
-    package func set(_ each: Int) { totals.limitOfEach.store(each, ordering: .relaxed) }
+    func set(_ each: Int) { totals.limitOfEach.store(each, ordering: .relaxed) }
 
     func share(of key: Key) -> Share { shares.object(for: key) { Share(key, among: totals) } }
 }

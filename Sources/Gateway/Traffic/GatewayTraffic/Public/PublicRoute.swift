@@ -2,10 +2,9 @@
 
 import Determinism
 import GatewayCluster
-import GatewayRequests
 import HTTP1
-package import HTTPServer
-package import Reactor
+import HTTPServer
+import Reactor
 import ServiceRouting
 import Synchronization
 import TLS
@@ -13,7 +12,7 @@ import TextForms
 
 /// All that the public listeners serve: the published services, the redirects, the challenges of
 /// ACME, and the readiness path.
-package final class PublicRoute: Sendable {
+final class PublicRoute: Sendable {
     /// A class, so that a request takes one reference under the lock.
     private final class Rules: Sendable {
         let settings: PublicSettings
@@ -55,16 +54,16 @@ package final class PublicRoute: Sendable {
     /// When the listeners may close; `nil` until the node begins to stop.
     private let closing = Mutex<ContinuousClock.Instant?>(nil)
 
-    package init(proxy: RequestProxy, monitor: RequestMonitor, streams: StreamLimit) {
+    init(proxy: RequestProxy) {
         self.proxy = proxy
-        self.monitor = monitor
+        monitor = proxy.monitor
         rules = Mutex(Rules(PublicSettings(), proxy))
-        visitors = VisitorQuota(streams.budget)
+        visitors = VisitorQuota(proxy.streams.budget)
     }
 
-    package var quota: any ConnectionQuota { visitors }
+    var quota: any ConnectionQuota { visitors }
     /// What is served, with the ordered certificates.
-    package var settings: PublicSettings { rules.withLock { $0 }.settings }
+    var settings: PublicSettings { rules.withLock { $0 }.settings }
     /// The same with only the certificates of files.
     var given: PublicSettings { sources.withLock(\.given) }
     var siteList: SiteList { rules.withLock { $0 }.list }
@@ -81,14 +80,14 @@ package final class PublicRoute: Sendable {
         return Dictionary(sites) { first, _ in first }
     }
 
-    package func sendsProxyHeader(_ peer: SocketAddress) -> Bool {
+    func sendsProxyHeader(_ peer: SocketAddress) -> Bool {
         rules.withLock { $0 }.settings.balancers.contains(peer)
     }
 
-    package var offersHTTP2: Bool { rules.withLock { $0 }.settings.offersHTTP2 }
+    var offersHTTP2: Bool { rules.withLock { $0 }.settings.offersHTTP2 }
 
     /// Has a listener show the present certificates from now on.
-    package func showCertificates(at server: Server) {
+    func showCertificates(at server: Server) {
         change { $0.servers.append(server) }
     }
 
@@ -128,10 +127,10 @@ package final class PublicRoute: Sendable {
     }
 
     /// How long `withdraw` takes at most.
-    package var delay: Duration { settings.readyPath == nil ? .zero : settings.shutdownDelay }
+    var delay: Duration { settings.readyPath == nil ? .zero : settings.shutdownDelay }
 
     /// Fails the readiness path, and returns when a balancer has had the time to notice.
-    package func withdraw(within limit: Duration? = nil) async {
+    func withdraw(within limit: Duration? = nil) async {
         let wanted: ContinuousClock.Instant = .now + min(delay, limit ?? delay)
         let end: ContinuousClock.Instant = closing.withLock { end in
             end = end ?? wanted
@@ -141,7 +140,7 @@ package final class PublicRoute: Sendable {
     }
 
     /// The routes of one listener; `redirect` is for one without TLS beside one with it.
-    package func router(redirect: SecureRedirect?) -> Router {
+    func router(redirect: SecureRedirect?) -> Router {
         var router = Router()
         router.problem = { .bare($0.status) }
         router.onEverything("public") { self.serve($0, $1, redirect) }
@@ -317,12 +316,12 @@ package final class PublicRoute: Sendable {
 }
 
 /// Leads visitors from a listener without TLS to one with it.
-package struct SecureRedirect: Sendable {
+struct SecureRedirect: Sendable {
     private let plainPort: String?
     private let securePort: String
 
     /// Takes the addresses of both listeners.
-    package init(from plain: String, to secure: String) {
+    init(from plain: String, to secure: String) {
         plainPort = HostPort(authority: plain).port
         securePort = secure.hasPrefix("unix:") ? "443" : HostPort(authority: secure).port ?? "443"
     }

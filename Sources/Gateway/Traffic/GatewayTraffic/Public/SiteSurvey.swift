@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-package import Findings
-package import GatewayCluster
-package import Memberlist
+import Findings
+import GatewayCluster
+import Memberlist
 import Reactor
 import Synchronization
 import Wire
 
 /// Finds out which sites the gateways have, and whether they serve them
 /// (docs/internals/shared-findings.md#sites).
-package final class SiteSurvey: NodeFeature {
+final class SiteSurvey: NodeFeature {
     private typealias Gateway = (member: Member, tag: String)
 
     private static let listTimeout: Duration = .seconds(1)
@@ -24,19 +24,14 @@ package final class SiteSurvey: NodeFeature {
     private let followed = Mutex((members: NameMap<Member>(), gateways: NameMap<Gateway>()))
     private let surveys = SharedTask<(GatewayFacts, start: Instant)>(for: .milliseconds(500))
 
-    package init(_ route: PublicRoute, access: NodeAccess) {
+    init(_ route: PublicRoute, access: NodeAccess) {
         self.route = route
         self.access = access
         check = SiteCheck(route: route, access: access)
     }
 
-    /// `nil` for a node without sites.
-    package var ownTag: String? { route.siteList.tag }
-
-    package var isBufferHanging: Bool { route.proxy.isBufferHanging }
-
     /// Whether a living gateway has sites that this node could not name after that gateway's death.
-    package var lacksSites: Bool {
+    var lacksSites: Bool {
         let known: [String: SiteList] = lists.all
         return access.node.hasLanes
             && gateways(in: access.roster.soFar.snapshot).contains {
@@ -44,12 +39,12 @@ package final class SiteSurvey: NodeFeature {
             }
     }
 
-    package func add(to methods: inout PeerMethods) {
+    func add(to methods: inout PeerMethods) {
         methods.on(.sites, answer)
     }
 
     /// Answers the method `pingd.sites`.
-    package func answer(_ body: [UInt8], _: CallRequest) async -> [UInt8] {
+    func answer(_ body: [UInt8], _: CallRequest) async -> [UInt8] {
         if body == SiteCheck.request { return SiteCheck.reply(check.faults) }
         let own: SiteList = route.siteList
         return Array((lists.all[String(decoding: body, as: UTF8.self)] ?? own).text.utf8)
@@ -58,7 +53,7 @@ package final class SiteSurvey: NodeFeature {
     /// Judges this node's own sites; it makes calls only for a tag that is new.
     ///
     /// A balancer leads a visitor to any gateway, so one that differs breaks the session, or HTTPS.
-    package func ownFacts() async -> (sites: SiteFacts, gateways: GatewayFacts) {
+    func ownFacts() async -> (sites: SiteFacts, gateways: GatewayFacts) {
         let roster: MemberSnapshot = access.roster.soFar.snapshot
         let others: [Gateway] = gateways(in: roster)
         let own: SiteList = route.siteList
@@ -78,7 +73,7 @@ package final class SiteSurvey: NodeFeature {
     }
 
     /// Has every living gateway check its sites.
-    package func clusterFacts() async -> GatewayFacts {
+    func clusterFacts() async -> GatewayFacts {
         var (facts, start) = await surveys.value { [self] in
             let start: Instant = MonotonicClock.now
             let others: [Gateway] = gateways(in: access.roster.soFar.snapshot)

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Counting
-package import Determinism
-package import GatewayCluster
+import Determinism
+import GatewayCluster
 import Memberlist
 import Reactor
-package import ServiceRouting
+import ServiceRouting
 import Synchronization
 
 /// Counts and logs the requests to applications, and notes which instances flap.
 ///
 /// The methods `note…` run on an HTTP thread or on the node's, and do not block.
-package final class RequestMonitor: NodeFeature {
+final class RequestMonitor: NodeFeature {
     private static let metrics: [Metric<RequestMonitor>] = [
         .counter("access_log_lines", "Lines written to the access log.") { $0.log.written },
         .counter(
@@ -27,7 +27,7 @@ package final class RequestMonitor: NodeFeature {
     ]
 
     /// Has an element when requests have begun to fail, or an instance flaps.
-    package let onsets: AsyncStream<Void>
+    let onsets: AsyncStream<Void>
     private let onset: AsyncStream<Void>.Continuation
     private let log: AccessLog
     private let tallies = Mutex(TrafficTable())
@@ -35,12 +35,12 @@ package final class RequestMonitor: NodeFeature {
     private let failed = Mutex(FailedRequests())
     private let flaps = Mutex(FlapTable())
 
-    package init(log: AccessLog = AccessLog()) {
+    init(log: AccessLog) {
         self.log = log
         (onsets, onset) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
     }
 
-    package var readings: Readings { Readings(Self.metrics, of: self) }
+    var readings: Readings { Readings(Self.metrics, of: self) }
     var table: TrafficTable { tallies.withLock { $0 } }
 
     var latestFailures: [FailedRequests.Entry] {
@@ -73,7 +73,7 @@ package final class RequestMonitor: NodeFeature {
     }
 
     /// Takes a change in the catalogue; `nil` stands for an instance that is not listed.
-    package func noteChange(from former: ServiceInstance?, to instance: ServiceInstance?) {
+    func noteChange(from former: ServiceInstance?, to instance: ServiceInstance?) {
         guard let key = (instance ?? former)?.trafficKey else { return }
         if instance?.health == .healthy, former?.health != .healthy {
             tallies.withLock { $0.forgetFailures(of: key) }
@@ -126,21 +126,20 @@ package final class RequestMonitor: NodeFeature {
     }
 
     /// Forgets the instances that are gone, and returns the rest; each self-check calls it.
-    package func snapshot(beside catalog: ServiceCatalog) -> TrafficSnapshot {
+    func snapshot(beside catalog: ServiceCatalog) -> TrafficSnapshot {
         var listed: Set<TrafficKey> = []
-        var healthy: Set<TrafficKey> = []
+        var seen = TrafficSnapshot()
         for name in Set(table.tallies.keys.map(\.service)) {
             guard let service = catalog[name] else { continue }
             listed.formUnion([TrafficKey(name)] + service.instances.map(\.trafficKey))
-            healthy.formUnion(service.healthy.map(\.trafficKey))
+            seen.healthy.formUnion(service.healthy.map(\.trafficKey))
         }
-        let now: Instant = MonotonicClock.now
-        tallies.withLock { $0.prune(keeping: listed, at: now) }
-        let recent: FlapTable = flaps.withLock { flaps in
-            flaps.prune(at: now)
-            return flaps
-        }
-        return TrafficSnapshot(table: table, flaps: recent, healthy: healthy, time: now)
+        seen.time = MonotonicClock.now
+        tallies.withLock { $0.prune(keeping: listed, at: seen.time) }
+        flaps.withLock { $0.prune(at: seen.time) }
+        seen.table = table
+        seen.flaps = flaps.withLock { $0 }
+        return seen
     }
 }
 
@@ -158,15 +157,6 @@ final class SiteTally: Sendable {
     fileprivate let tally = Mutex(RequestTally())
 
     init(_ key: SiteKey) { self.key = key }
-}
-
-/// What a `RequestMonitor` knows at one moment, for metrics and findings.
-package struct TrafficSnapshot: Sendable {
-    package let table: TrafficTable
-    package let flaps: FlapTable
-    /// The healthy instances of the services in `table`.
-    package let healthy: Set<TrafficKey>
-    package let time: Instant
 }
 
 extension CountName {

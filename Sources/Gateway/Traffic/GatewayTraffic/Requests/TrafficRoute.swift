@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
 import GatewayAPI
-package import GatewayCluster
+import GatewayCluster
 import GatewayRequests
 import HTTP1
-package import HTTPServer
-package import Memberlist
+import HTTPServer
+import Memberlist
 import Reactor
-import ServiceRouting
 
 /// `GET /traffic`: asks the members which requests they have proxied, and adds their statistics.
 ///
 /// The statistics change with every request, so they are not a part of `GET /services`.
-package final class TrafficRoute: NodeFeature {
+final class TrafficRoute: NodeFeature {
     /// Members that are asked; the others are named as not known.
     private static let memberLimit: Int = 128
     /// How long the members may take, and for how long clients share one round of calls.
@@ -25,22 +23,22 @@ package final class TrafficRoute: NodeFeature {
     private let sites: PublicRoute
     private let rounds = SharedTask<TrafficBody>(for: TrafficRoute.timeout)
 
-    package init(access: NodeAccess, monitor: RequestMonitor, sites: PublicRoute) {
+    init(access: NodeAccess, monitor: RequestMonitor, sites: PublicRoute) {
         self.access = access
         self.monitor = monitor
         self.sites = sites
     }
 
-    package func add(to methods: inout PeerMethods) {
+    func add(to methods: inout PeerMethods) {
         methods.on(.traffic, answer)
     }
 
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         router.on(.get, "/traffic", for: .read, within: Self.deadline, respond: traffic)
     }
 
     /// Answers the method `pingd.traffic`.
-    package func answer(_: [UInt8], _: CallRequest) -> [UInt8] { own.json }
+    func answer(_: [UInt8], _: CallRequest) -> [UInt8] { own.json }
 
     private var own: TrafficReport {
         let now = MonotonicClock.now

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-package import Findings
+import Findings
 import GatewayAPI
 import GatewayCluster
 import GatewayRequests
 import HTTP1
-package import HTTPServer
+import HTTPServer
 import Memberlist
 import Reactor
 import ServiceRouting
@@ -16,7 +16,7 @@ import Synchronization
 /// that it has had until they crashed.
 ///
 /// The catalogue alone has nothing to say about a service without any instance.
-package final class ExpectedServices: NodeFeature {
+final class ExpectedServices: NodeFeature {
     /// How long a service may be missing after the settings have named it, as at a first start.
     private static let startTime: Duration = .seconds(10)
 
@@ -27,14 +27,14 @@ package final class ExpectedServices: NodeFeature {
     /// Since when the settings have named each service.
     private let named = Mutex<[ServiceName: Instant]>([:])
 
-    package init(sites: PublicRoute, forwarder: Forwarder) {
+    init(sites: PublicRoute, forwarder: Forwarder) {
         self.sites = sites
         self.forwarder = forwarder
         roster = forwarder.access.roster
         services = forwarder.services
     }
 
-    package func add(to router: inout Router) {
+    func add(to router: inout Router) {
         router.on(.post, "/services/{name}/retire", for: .operate, respond: retire)
     }
 
@@ -46,13 +46,10 @@ package final class ExpectedServices: NodeFeature {
     }
 
     /// Whether this node has sites or forwards.
-    package var hasUsers: Bool { !sites.given.publications.isEmpty || !forwarder.forwards.isEmpty }
-
-    /// All losses of this node; its tag has only the newest.
-    package var losses: [String: ServiceLoss] { services.table.losses.facts }
+    var hasUsers: Bool { !sites.given.publications.isEmpty || !forwarder.forwards.isEmpty }
 
     /// One for each service that is expected, or has an instance here; sorted by name.
-    package var all: [ServiceExpectation] {
+    var all: [ServiceExpectation] {
         let now = MonotonicClock.now
         let catalog = roster.servicesSoFar
         var found = namedInSettings(catalog, at: now)

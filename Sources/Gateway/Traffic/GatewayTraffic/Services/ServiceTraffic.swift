@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-package import GatewayCluster
+import GatewayCluster
 import GatewayRequests
 import Memberlist
 import Reactor
-package import ServiceRouting
+import ServiceRouting
 import Synchronization
 
 /// Keeps this node's routes to services, and watches the requests that wait at an instance.
 ///
 /// Gossip probes one member in each interval, so it may need many seconds to miss a member that
 /// hangs. Therefore a member at which a request waits is pinged over its lane.
-package final class ServiceTraffic: Sendable {
+final class ServiceTraffic: Sendable {
     /// How long a request waits before its member is pinged, and the time between two pings.
     private static let watchInterval: Duration = .milliseconds(500)
     /// How long the member may take to answer.
@@ -40,7 +40,7 @@ package final class ServiceTraffic: Sendable {
     /// The services whose forwarded connections are sticky by their client's address.
     let stickyForwards = Mutex<Set<ServiceName>>([])
 
-    package init(access: NodeAccess, streams: StreamLimit, counts: ProxyCounts, loops: TrafficLoops)
+    init(_ access: NodeAccess, _ streams: StreamLimit, _ counts: ProxyCounts, _ loops: TrafficLoops)
     {
         self.access = access
         self.loops = loops
@@ -121,7 +121,7 @@ package final class ServiceTraffic: Sendable {
     // MARK: Instances that hang
 
     /// The services that seem to hang, by name.
-    package var silences: [String: HangWatch.Silence] {
+    var silences: [String: HangWatch.Silence] {
         let now: Instant = MonotonicClock.now
         var silences: [String: HangWatch.Silence] = [:]
         for route in routes.all { silences[route.name.text] = route.silence(at: now) }
@@ -129,7 +129,7 @@ package final class ServiceTraffic: Sendable {
     }
 
     /// Sets the function that runs when `silences` gets worse.
-    package func whenHanging(_ hook: @escaping @Sendable () -> Void) {
+    func whenHanging(_ hook: @escaping @Sendable () -> Void) {
         watch.withLock { $0.whenHanging = hook }
     }
 

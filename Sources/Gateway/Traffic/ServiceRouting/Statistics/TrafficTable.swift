@@ -89,3 +89,14 @@ package struct TrafficTable: Sendable {
         }
     }
 }
+
+/// What a node knows of its requests at one moment, for metrics and findings.
+package struct TrafficSnapshot: Sendable {
+    package var table = TrafficTable()
+    package var flaps = FlapTable()
+    /// The healthy instances of the services in `table`.
+    package var healthy: Set<TrafficKey> = []
+    package var time: Instant = .origin
+
+    package init() {}
+}

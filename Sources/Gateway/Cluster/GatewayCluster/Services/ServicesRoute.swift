@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-package import GatewayCluster
 import GatewayRequests
 import HTTP1
 package import HTTPServer
 import Memberlist
-import ServiceRouting
 
 /// `GET /services` and `GET /services/{name}`: the instances as this node sees them.
 package struct ServicesRoute: Sendable {

@@ -2,7 +2,6 @@
 
 import Determinism
 import Findings
-import GatewayTraffic
 import ServiceRouting
 
 /// Turns the counts of requests and flaps into facts.

@@ -6,12 +6,6 @@ import ServiceRouting
 import Synchronization
 import TextForms
 
-/// How `--service-sticky` keeps a visitor at one instance.
-package enum Stickiness: String, CaseIterable, Sendable {
-    case cookie
-    case address
-}
-
 /// The cookie that names a visitor's instance of one service.
 struct StickyCookie: Sendable {
     /// What tells shared caches to store a response, whatever `Cache-Control` says.

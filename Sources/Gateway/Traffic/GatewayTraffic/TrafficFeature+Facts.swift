@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Findings
+package import GatewayCluster
+package import ServiceRouting
+
+/// What the traffic tells the self-check and the metrics.
+extension TrafficFeature {
+    /// Whether this node has sites or forwards.
+    package var hasUsers: Bool { expected.hasUsers }
+    package var lacksSites: Bool { gateways.lacksSites }
+    /// `nil` for a node without sites.
+    package var sitesTag: String? { sites.siteList.tag }
+    package var expectations: [ServiceExpectation] { expected.all }
+    /// All losses of this node; its tag has only the newest.
+    package var losses: [String: ServiceLoss] { services.table.losses.facts }
+    /// Has an element when requests have begun to fail, or an instance flaps.
+    package var onsets: AsyncStream<Void> { requests.monitor.onsets }
+
+    package func whenHanging(_ hook: @escaping @Sendable () -> Void) {
+        requests.traffic.whenHanging(hook)
+    }
+
+    package func noteChange(from former: ServiceInstance?, to instance: ServiceInstance?) {
+        requests.monitor.noteChange(from: former, to: instance)
+    }
+
+    package func snapshot(beside catalog: ServiceCatalog) -> TrafficSnapshot {
+        requests.monitor.snapshot(beside: catalog)
+    }
+
+    /// Adds what is known without a call; `now` is in milliseconds since 1970.
+    package func add(to facts: inout NodeFacts, beside catalog: ServiceCatalog, at now: Int64) {
+        facts.certificates = certificates.facts
+        facts.traffic = TrafficFacts(snapshot(beside: catalog), clock: now)
+        facts.traffic.silences = requests.traffic.silences.mapValues {
+            ($0.time, $0.waited, $0.abandoned, $0.isCertain)
+        }
+        facts.traffic.standbys = services.table.failingStandbys
+        facts.expectations = expectations
+        facts.isBufferHanging = requests.disk.isHanging
+    }
+
+    /// Judges this node's own sites, and which gateways the rules of its services would refuse.
+    package func ownSites() async
+        -> (sites: SiteFacts, gateways: GatewayFacts, refused: [String: [String]])
+    {
+        let (sites, found) = await gateways.ownFacts()
+        return (sites, found, services.refused(among: found.publishers))
+    }
+
+    /// Has every living gateway check its sites.
+    package func surveyGateways() async -> GatewayFacts { await gateways.clusterFacts() }
+}
