@@ -4,7 +4,7 @@ import Determinism
 import ServiceRouting
 import Simulation
 
-/// Carries the calls between the `RecordExchange` of many nodes, on a virtual clock.
+/// Carries the calls between the `RecordSharing` of many nodes, on a virtual clock.
 ///
 /// The caller says when gossip brings a tag to a node. A call takes the delay of a packet in each
 /// direction, and two more round trips if the pair has no lane yet.
@@ -29,8 +29,8 @@ struct RecordNetwork {
     private(set) var records: [ServiceRecord]
     private let names: [String]
     private let numbers: [String: Int]
-    private var nodes: [RecordExchange]
-    private var open: [UInt64: (node: Int, fetch: RecordExchange.Fetch)] = [:]
+    private var nodes: [RecordSharing]
+    private var open: [UInt64: (node: Int, fetch: RecordSharing.Fetch)] = [:]
     private var wakes: [Int: Instant] = [:]
     private var events = EventSchedule<(node: Int, step: Step)>()
     private var random: SplitMix64
@@ -41,7 +41,7 @@ struct RecordNetwork {
         random = SplitMix64(seed: seed)
         names = records.indices.map { "node\($0)" }
         numbers = Dictionary(uniqueKeysWithValues: zip(names, records.indices))
-        nodes = names.map { RecordExchange(name: $0) }
+        nodes = names.map { RecordSharing(name: $0) }
         lanes = names.map { _ in [] }
         let ring: [String] = names.sorted()
         for node in nodes.indices {
@@ -72,7 +72,7 @@ struct RecordNetwork {
 
     /// Has a node lose its records and lanes, and hear all tags at once, as when it joins.
     mutating func rejoin(_ node: Int) {
-        nodes[node] = RecordExchange(name: names[node])
+        nodes[node] = RecordSharing(name: names[node])
         nodes[node].publish(records[node])
         nodes[node].setRing(names.sorted())
         lanes[node] = []
@@ -111,13 +111,13 @@ struct RecordNetwork {
         }
     }
 
-    private mutating func carryOut(_ output: RecordExchange.Output, of node: Int) {
+    private mutating func carryOut(_ output: RecordSharing.Output, of node: Int) {
         switch output {
         case .fetch(let fetch):
             guard let source = numbers[fetch.source] else { return }
             calls += 1
             open[calls] = (node, fetch)
-            schedule(.reply(.failed, call: calls), for: node, at: now + RecordExchange.callTimeout)
+            schedule(.reply(.failed, call: calls), for: node, at: now + RecordSharing.callTimeout)
             if fetch.source == fetch.request.member { callers[source, default: []].insert(node) }
             guard cutOff.isDisjoint(with: [node, source]) else { return }
             lanes[source].insert(node)

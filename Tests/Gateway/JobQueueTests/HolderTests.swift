@@ -6,7 +6,7 @@ import JobSimulation
 import TestSupport
 import Testing
 
-/// What a holder does for its clients, beyond the exchange that the scenarios judge.
+/// What a holder does for its clients, beyond the replication that the scenarios judge.
 @Suite(.scoped) struct HolderTests {
     private let twice = QueueReply.added(copies: 2, isRepeated: false)
     private let once = QueueReply.added(copies: 1, isRepeated: false)

@@ -49,8 +49,8 @@ final class Holders {
         let run = run ?? (holders[name] == nil ? 1 : 2)
         members[name] = QueueMember(.holding, run: run)
         tables[name] = disk
-        let exchange = JobExchange(name: name, run: run, members: members, at: now)
-        holders[name] = Holder(exchange, limitBytes: limitBytes)
+        let replication = JobReplication(name: name, run: run, members: members, at: now)
+        holders[name] = Holder(replication, limitBytes: limitBytes)
     }
 
     func kill(_ name: String) {

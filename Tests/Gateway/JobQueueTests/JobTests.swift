@@ -10,7 +10,7 @@ import Testing
 @Suite(.scoped) final class JobTests {
     private var table = MemoryTable()
     private var now = Instant.origin
-    private let requests = JobExchange(
+    private let requests = JobReplication(
         name: "a",
         run: 1,
         members: ["a": QueueMember(.holding, run: 1)],

@@ -236,7 +236,7 @@ extension JournalStore {
         try await folder.once { journal in
             let store = JobStore(journal)
             let members = ["a": QueueMember(.holding, run: 1), "b": QueueMember(.away, run: 1)]
-            let requests = JobExchange(name: "a", run: 1, members: members, at: .origin).requests
+            let requests = JobReplication(name: "a", run: 1, members: members, at: .origin).requests
             var steps: [Int] = []
             for ids: Range<Job.ID> in [0..<20, 20..<2_000] {
                 try await Self.fill(store, ids)
@@ -265,7 +265,7 @@ extension JournalStore {
         }
     }
 
-    private static let alone = JobExchange(
+    private static let alone = JobReplication(
         name: "a",
         run: 1,
         members: ["a": QueueMember(.holding, run: 1)],

@@ -24,19 +24,19 @@ import Testing
         ServiceSummary(of: offers, version: version)?.value(within: room, hasLanes: true) ?? ""
     }
 
-    private func fetch(_ exchange: inout RecordExchange) -> RecordExchange.Fetch? {
-        for case .fetch(let fetch) in exchange.advance(to: .origin) { return fetch }
+    private func fetch(_ sharing: inout RecordSharing) -> RecordSharing.Fetch? {
+        for case .fetch(let fetch) in sharing.advance(to: .origin) { return fetch }
         return nil
     }
 
     /// Has the member announce a version, and answers the fetch.
-    private func held(_ reply: RecordReply, of member: String, _ exchange: inout RecordExchange)
+    private func held(_ reply: RecordReply, of member: String, _ sharing: inout RecordSharing)
         -> CachedServiceRecord?
     {
-        exchange.hear(version, of: member)
-        guard let fetch = fetch(&exchange) else { return nil }
-        exchange.receive(reply, to: fetch, at: .origin)
-        for case .changed(member, let held) in exchange.advance(to: .origin) { return held }
+        sharing.hear(version, of: member)
+        guard let fetch = fetch(&sharing) else { return nil }
+        sharing.receive(reply, to: fetch, at: .origin)
+        for case .changed(member, let held) in sharing.advance(to: .origin) { return held }
         return nil
     }
 
@@ -103,31 +103,31 @@ import Testing
     }
 
     @Test func `a malformed record is fetched once, and callers are told`() throws {
-        var exchange = RecordExchange(name: "a")
-        #expect(held(.malformed, of: "b", &exchange)?.fault == .malformed)
-        exchange.hear(version, of: "b")
-        #expect(fetch(&exchange) == nil)
-        exchange.take(RecordRequest(of: "b", version), call: 1, at: .origin)
-        guard case .reply(.rejected, 1)? = exchange.advance(to: .origin).first else {
+        var sharing = RecordSharing(name: "a")
+        #expect(held(.malformed, of: "b", &sharing)?.fault == .malformed)
+        sharing.hear(version, of: "b")
+        #expect(fetch(&sharing) == nil)
+        sharing.take(RecordRequest(of: "b", version), call: 1, at: .origin)
+        guard case .reply(.rejected, 1)? = sharing.advance(to: .origin).first else {
             throw TestFailure("the caller was not told")
         }
-        exchange.hear(version.next, of: "b")
-        #expect(fetch(&exchange) != nil)
+        sharing.hear(version.next, of: "b")
+        #expect(fetch(&sharing) != nil)
     }
 
     @Test func `the owner is not blamed for the reply of a member in between`() {
-        var exchange = RecordExchange(name: "a")
-        exchange.setRing(["a", "b", "c", "d"])
-        #expect(held(.malformed, of: "d", &exchange) == nil)
-        #expect(exchange.nextDeadline != nil)
+        var sharing = RecordSharing(name: "a")
+        sharing.setRing(["a", "b", "c", "d"])
+        #expect(held(.malformed, of: "d", &sharing) == nil)
+        #expect(sharing.nextDeadline != nil)
     }
 
     @Test func `records keep to their memory, and those of absent members go first`() throws {
         let record = ServiceRecord([try offer("api", "a")], version: version)
-        var exchange = RecordExchange(name: "a", memory: record.footprint)
-        #expect(held(.record(record), of: "b", &exchange) == CachedServiceRecord(record))
-        #expect(held(.record(record), of: "c", &exchange) == CachedServiceRecord(fault: .noRoom))
-        exchange.hear(version, of: "b", isPresent: false)
-        #expect(held(.record(record), of: "d", &exchange) == CachedServiceRecord(record))
+        var sharing = RecordSharing(name: "a", memory: record.footprint)
+        #expect(held(.record(record), of: "b", &sharing) == CachedServiceRecord(record))
+        #expect(held(.record(record), of: "c", &sharing) == CachedServiceRecord(fault: .noRoom))
+        sharing.hear(version, of: "b", isPresent: false)
+        #expect(held(.record(record), of: "d", &sharing) == CachedServiceRecord(record))
     }
 }

@@ -254,8 +254,8 @@ final class JobDriver: Sendable {
             }
             if slot.holder.isEmpty {
                 let name: String = access.roster.localName
-                let exchange = JobExchange(name: name, run: run, members: members, at: now)
-                slot.holder = [Holder(exchange, limitBytes: store.limitBytes)]
+                let replication = JobReplication(name: name, run: run, members: members, at: now)
+                slot.holder = [Holder(replication, limitBytes: store.limitBytes)]
             }
             slot.holder[0].setMembers(members, at: now)
             return try work(&slot.holder[0], &rows)

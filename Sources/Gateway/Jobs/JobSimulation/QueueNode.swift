@@ -111,7 +111,7 @@ struct QueueNode {
         var present: Holder =
             holder.take()
             ?? Holder(
-                JobExchange(name: name, run: run, members: view, at: now),
+                JobReplication(name: name, run: run, members: view, at: now),
                 limitBytes: Self.room / 16
             )
         present.pageSize = pageSize

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What an `OutboxExchange` asks of its node about one recipient's messages.
+/// What an `OutboxDelivery` asks of its node about one recipient's messages.
 ///
 /// All but `sendAlone` are operations of the journal.
 package enum OutboxRequest: Equatable, Sendable {

@@ -81,7 +81,7 @@ struct RecipientDelivery: Sendable {
     /// The highest number that `accept` has given a new identity; it does so once for a message.
     private var renewed: UInt64 = 0
     /// What the last attempt has shown.
-    private var lastFailure: OutboxExchange.Failure?
+    private var lastFailure: OutboxDelivery.Failure?
     private var pace = OfferPace()
     /// The most batches in a window: 1 after a failure, and one more for each confirmed batch.
     private var depth = OutboxWindow.depthLimit
@@ -91,7 +91,7 @@ struct RecipientDelivery: Sendable {
     var isAway: Bool { if case .away = phase { true } else { false } }
     var isFinished: Bool { if case .finished = phase { true } else { false } }
 
-    func failure(at now: Instant) -> OutboxExchange.Failure? {
+    func failure(at now: Instant) -> OutboxDelivery.Failure? {
         let begun: Instant? =
             switch phase {
             case .offering(let offer): offer.begun

@@ -4,7 +4,7 @@ import Determinism
 import OutboxProtocol
 import Simulation
 
-/// A sender with an `OutboxExchange`, its recipients, and their calls on a virtual clock.
+/// A sender with an `OutboxDelivery`, its recipients, and their calls on a virtual clock.
 struct OutboxCluster {
     private enum Event {
         case deadline
@@ -16,7 +16,7 @@ struct OutboxCluster {
 
     /// What the sender has in memory.
     private struct Process {
-        var exchange: OutboxExchange
+        var delivery: OutboxDelivery
         var requests: [String: OutboxRequest] = [:]
         /// The calls in progress, with the highest number that was sent to their recipient before.
         var calls: [UInt64: (call: OutboxCall, sentBefore: UInt64)] = [:]
@@ -60,7 +60,7 @@ struct OutboxCluster {
         self.limits = limits
         chance = SplitMix64(seed: seed)
         disk.open(random: chance.next())
-        process = Process(exchange: OutboxExchange(identity: disk.identity, limits: limits))
+        process = Process(delivery: OutboxDelivery(identity: disk.identity, limits: limits))
     }
 
     var hasBackup: Bool { backup != nil }
@@ -71,22 +71,22 @@ struct OutboxCluster {
     mutating func post(to name: String, hasTopic: Bool) {
         let serial = checker.post(to: name, hasTopic: hasTopic, isResumed: process.isResumed)
         disk.post(serial, to: name, topic: hasTopic ? "t" : nil, at: now)
-        process.exchange.wake(name)
+        process.delivery.wake(name)
         advance()
     }
 
     /// Changes what the sender's list of members says.
     mutating func list(_ name: String, asPresent isPresent: Bool) {
         if isPresent { absent.remove(name) } else { absent.insert(name) }
-        if isPresent, process.exchange.absent.contains(name) { process.exchange.wake(name) }
+        if isPresent, process.delivery.absent.contains(name) { process.delivery.wake(name) }
         advance()
     }
 
     mutating func restartSender() {
         endProcess()
         disk.open(random: chance.next())
-        process = Process(exchange: OutboxExchange(identity: disk.identity, limits: limits))
-        for recipient in recipients { process.exchange.wake(recipient.name) }
+        process = Process(delivery: OutboxDelivery(identity: disk.identity, limits: limits))
+        for recipient in recipients { process.delivery.wake(recipient.name) }
         advance()
     }
 
@@ -133,7 +133,7 @@ struct OutboxCluster {
     /// Checks what must hold long after the last fault.
     mutating func finish() {
         if !disk.rows.isEmpty { checker.report("\(disk.rows.count) messages stay in the outbox") }
-        if !process.exchange.isIdle { checker.report("the sender does not come to rest") }
+        if !process.delivery.isIdle { checker.report("the sender does not come to rest") }
         checker.finish(completed: completed)
     }
 
@@ -173,11 +173,11 @@ struct OutboxCluster {
         case .deadline: if alarm == now { alarm = nil }
         case .answer(let name):
             guard let request = process.requests.removeValue(forKey: name) else { break }
-            process.exchange.receive(answer(request, for: name), for: name)
+            process.delivery.receive(answer(request, for: name), for: name)
         case .result(let result, let id):
             guard let (call, sentBefore) = process.calls.removeValue(forKey: id) else { return }
             note(result, of: call, sentBefore: sentBefore)
-            process.exchange.receive(result, of: id, to: call.recipient)
+            process.delivery.receive(result, of: id, to: call.recipient)
         }
         advance()
     }
@@ -245,7 +245,7 @@ struct OutboxCluster {
     }
 
     private mutating func advance() {
-        let outputs = process.exchange.advance(to: now, seed: chance.next()) { [absent] in
+        let outputs = process.delivery.advance(to: now, seed: chance.next()) { [absent] in
             !absent.contains($0)
         }
         for output in outputs {
@@ -261,7 +261,7 @@ struct OutboxCluster {
                 if !checker.wasSenderSetBack { checker.report("the journal counts as outdated") }
             }
         }
-        guard let deadline = process.exchange.nextDeadline, alarm.map({ deadline < $0 }) ?? true
+        guard let deadline = process.delivery.nextDeadline, alarm.map({ deadline < $0 }) ?? true
         else { return }
         alarm = deadline
         add(.deadline, after: deadline - now)
@@ -280,7 +280,7 @@ struct OutboxCluster {
         if call.method != .deliver { windowCalls += 1 }
         process.calls[call.id] = (call, sentBefore)
         process.sent[name] = max(sentBefore, call.messages[call.messages.count - 1].number)
-        add(.result(.failed, call: call.id), after: OutboxExchange.callTimeout)
+        add(.result(.failed, call: call.id), after: OutboxDelivery.callTimeout)
         let arrival = Event.arrival(call, recipientLife: recipients[index(of: name)].life)
         transmit(arrival, of: call.id, life: life)
     }

@@ -44,7 +44,7 @@ final class NodeLoop {
     private(set) lazy var outbound = OutboundStreams(self)
     private(set) lazy var quarantine = SourceQuarantine(self)
     private(set) lazy var mismatches = MismatchLog(self)
-    private(set) lazy var exchange = StateExchange(self)
+    private(set) lazy var pushPull = PushPullState(self)
     private(set) lazy var joins = Joins(self, resolver: resolver)
     private(set) lazy var confirmations = JoinConfirmations(self)
     private(set) lazy var acceptance = AddressAcceptance(self)

@@ -131,7 +131,7 @@ extension NodeLoop {
             "size_local_bytes",
             "Size of the state that this node last sent in a push/pull.",
             named: "push-pull-state-bytes"
-        ) { $0.exchange.localStateBytes }.exported(as: "size.local"),
+        ) { $0.pushPull.localStateBytes }.exported(as: "size.local"),
         .gauge(
             "quarantine",
             "Addresses ignored at present because they sent malformed data.",

@@ -94,13 +94,13 @@ final class InboundStreams {
             return .reply(node.framing.streamEncoder.reply(.ack(ack)), then: {})
         case .pushPull(let remote):
             // The answer has the member table from before the merge (protocol §6.2).
-            let state = node.exchange.localState(isJoin: remote.join) {
+            let state = node.pushPull.localState(isJoin: remote.join) {
                 node.framing.streamEncoder.reply($0)
             }
             node.counters[.pushPullsAnswered] += 1
             node.counters.messages.add(.sent, .stream, .pushPull)
             return .reply(state) { [node] in
-                node.exchange.mergeRequest(remote, size: size, from: peer)
+                node.pushPull.mergeRequest(remote, size: size, from: peer)
             }
         case .lane(let opening): return node.lanes.answer(to: opening)
         case .ack, .error:

@@ -11,7 +11,7 @@ import Wire
 /// Opens the streams that the participant asks for, and hands it their answers.
 final class OutboundStreams {
     /// A stream that has ended.
-    private struct Exchange {
+    private struct EndedStream {
         let id: StreamID
         let peer: SocketAddress?
         let bytesRead: Int
@@ -43,7 +43,7 @@ final class OutboundStreams {
             self?.dial(id, to: endpoint, purpose)
         } orFail: { [weak self] failure, isConnected in
             self?.fail(
-                Exchange(id: id, peer: peer, bytesRead: 0, isConnected: isConnected),
+                EndedStream(id: id, peer: peer, bytesRead: 0, isConnected: isConnected),
                 failure
             )
         }
@@ -54,7 +54,7 @@ final class OutboundStreams {
         let timeout: Duration
         switch purpose {
         case .pushPull(let join):
-            request = node.exchange.localState(isJoin: join) {
+            request = node.pushPull.localState(isJoin: join) {
                 node.framing.streamEncoder.request($0)
             }
             timeout = node.settings.profile.tcpTimeout
@@ -94,27 +94,27 @@ final class OutboundStreams {
     ) {
         let stream = streams.removeValue(forKey: id)
         if let stream { countMessages(of: stream, purpose, result) }
-        let exchange = Exchange(
+        let ended = EndedStream(
             id: id,
             peer: peer,
             bytesRead: stream?.bytesRead ?? 0,
             isConnected: stream.map { $0.bytesWritten > 0 } ?? false
         )
         if let peer {
-            let result = ConnectionResult(result, isConnected: exchange.isConnected)
+            let result = ConnectionResult(result, isConnected: ended.isConnected)
             node.links.streamEnded(purpose, to: Endpoint(peer), result)
         }
         switch (result, purpose) {
-        case (.failure(let failure), _): fail(exchange, failure)
-        case (.success(.error(let message)), _): fail(exchange, .refused(message))
+        case (.failure(let failure), _): fail(ended, failure)
+        case (.success(.error(let message)), _): fail(ended, .refused(message))
         case (.success(.pushPull(var remote)), .pushPull(let join)):
             // Whether this is a join is this node's decision, not the peer's.
             remote.join = join
             node.distributions.record(MonotonicClock.now - dialledAt, in: .pushPull)
-            receive(remote, exchange)
+            receive(remote, ended)
         case (.success(.ack(let ack)), .ping):
             node.run(node.participant.receive(streamAck: ack, for: id, at: node.loop.now))
-        case (.success, _): fail(exchange, .unexpectedAnswer)
+        case (.success, _): fail(ended, .unexpectedAnswer)
         }
         node.scheduleFlush()
     }
@@ -122,50 +122,50 @@ final class OutboundStreams {
     /// Merges the answer to a push/pull; that to a join waits for its confirmation.
     ///
     /// After a merge, a refused node would list the members, probe them and gossip to them.
-    private func receive(_ remote: PushPull, _ exchange: Exchange) {
+    private func receive(_ remote: PushPull, _ ended: EndedStream) {
         guard !node.nameGuard.yields(after: remote) else { return }
-        guard remote.join, let peer = exchange.peer, node.confirmations.isNeeded(after: remote)
-        else { return merge(remote, exchange) }
-        node.confirmations.confirm(exchange.id, at: peer, after: remote) { [weak self] outcome in
+        guard remote.join, let peer = ended.peer, node.confirmations.isNeeded(after: remote)
+        else { return merge(remote, ended) }
+        node.confirmations.confirm(ended.id, at: peer, after: remote) { [weak self] outcome in
             switch outcome {
-            case .accepted, .notKnown: self?.merge(remote, exchange)
-            case .refused: self?.fail(exchange, .notAccepted)
-            case .stopped: self?.fail(exchange, .stopped)
+            case .accepted, .notKnown: self?.merge(remote, ended)
+            case .refused: self?.fail(ended, .notAccepted)
+            case .stopped: self?.fail(ended, .stopped)
             }
             self?.node.scheduleFlush()
         }
     }
 
-    private func merge(_ remote: PushPull, _ exchange: Exchange) {
-        let id = exchange.id
-        let size = exchange.bytesRead
+    private func merge(_ remote: PushPull, _ ended: EndedStream) {
+        let id = ended.id
+        let size = ended.bytesRead
         do throws(MergeRefusal) {
-            try node.exchange.merge(remote, size: size, from: exchange.peer, answering: id)
+            try node.pushPull.merge(remote, size: size, from: ended.peer, answering: id)
         } catch {
             let advice = JoinAdvice.forVersions(in: remote, speaksSerf: node.settings.speaksSerf)
-            return fail(exchange, .mergeRefused("\(error)"), advice: advice)
+            return fail(ended, .mergeRefused("\(error)"), advice: advice)
         }
-        if node.exchange.isOwn(remote) {
+        if node.pushPull.isOwn(remote) {
             node.joins.noteOwnAnswer(on: id)
         } else if remote.join {
-            node.acceptance.check(remote, from: exchange.peer)
+            node.acceptance.check(remote, from: ended.peer)
             node.joins.markJoined()
             node.serf.announceJoin()
         }
         node.joins.streamEnded(id, .success(()))
     }
 
-    private func fail(_ exchange: Exchange, _ failure: StreamFailure, advice: String? = nil) {
+    private func fail(_ ended: EndedStream, _ failure: StreamFailure, advice: String? = nil) {
         node.counters[.streamsFailed] += 1
         node.counters.drop("stream-\(failure.reason)")
         node.logger.debug("stream failed", metadata: ["reason": "\(failure.sentence)"])
-        if let peer = exchange.peer { node.mismatches.note(failure, from: peer) }
-        let fault = failure.fault(isConnected: exchange.isConnected)
-        node.run(node.participant.streamFailed(exchange.id, fault, at: node.loop.now))
+        if let peer = ended.peer { node.mismatches.note(failure, from: peer) }
+        let fault = failure.fault(isConnected: ended.isConnected)
+        node.run(node.participant.streamFailed(ended.id, fault, at: node.loop.now))
         node.joins.streamEnded(
-            exchange.id,
+            ended.id,
             .failure(failure),
-            advice: advice ?? JoinAdvice.forFailure(failure, isConnected: exchange.isConnected)
+            advice: advice ?? JoinAdvice.forFailure(failure, isConnected: ended.isConnected)
         )
     }
 

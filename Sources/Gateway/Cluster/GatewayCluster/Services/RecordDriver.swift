@@ -8,10 +8,10 @@ import ServiceRouting
 import Synchronization
 import Wire
 
-/// Makes and answers the calls of `RecordExchange`, and puts its records into the roster's store.
+/// Makes and answers the calls of `RecordSharing`, and puts its records into the roster's store.
 package final class RecordDriver: NodeFeature {
     private struct State: Sendable {
-        var exchange: RecordExchange
+        var sharing: RecordSharing
         var calls = WaiterTable<[UInt8]>()
         var isRingOutdated: Bool = false
     }
@@ -22,11 +22,11 @@ package final class RecordDriver: NodeFeature {
 
     package init(access: NodeAccess) {
         self.access = access
-        state = Mutex(State(exchange: RecordExchange(name: access.roster.localName)))
+        state = Mutex(State(sharing: RecordSharing(name: access.roster.localName)))
         if access.node.hasLanes { access.roster.records.enableFetching() }
     }
 
-    func publish(_ record: ServiceRecord) { state.withLock { $0.exchange.publish(record) } }
+    func publish(_ record: ServiceRecord) { state.withLock { $0.sharing.publish(record) } }
 
     /// Fetches the records that changed tags name.
     func follow(_ changes: [MemberServicesChange], in catalog: ServiceCatalog) {
@@ -41,12 +41,12 @@ package final class RecordDriver: NodeFeature {
             }
             if !catalog.behind.isEmpty, exchange(&state.isRingOutdated, with: false) {
                 let ring: [String] = catalog.members.values.filter(isInRing).map(\.member.name)
-                if !ring.isEmpty { state.exchange.setRing(ring) }
+                if !ring.isEmpty { state.sharing.setRing(ring) }
             }
             for (_, before, after) in changes {
                 guard let member = (after ?? before)?.member, member.name != local else { continue }
                 let stamp: RecordStamp? = after?.member.hasLanes == true ? after?.known.stamp : nil
-                state.exchange.hear(stamp?.version, of: member.name, isPresent: member.isPresent)
+                state.sharing.hear(stamp?.version, of: member.name, isPresent: member.isPresent)
             }
         }
     }
@@ -59,7 +59,7 @@ package final class RecordDriver: NodeFeature {
     package func answer(_ body: [UInt8], _: CallRequest) async throws(CallError) -> [UInt8] {
         guard let request = RecordRequest(body) else { throw .failed("The request is malformed.") }
         let waiter = Waiter<[UInt8]>()
-        run { state, now in state.exchange.take(request, call: state.calls.add(waiter), at: now) }
+        run { state, now in state.sharing.take(request, call: state.calls.add(waiter), at: now) }
         guard let reply = await waiter.wait() else { throw .cancelled }
         return reply
     }
@@ -68,7 +68,7 @@ package final class RecordDriver: NodeFeature {
         let deadline: Instant? = state.withLock { state in
             let now: Instant = MonotonicClock.now
             change(&state, now)
-            for output in state.exchange.advance(to: now) {
+            for output in state.sharing.advance(to: now) {
                 switch output {
                 case .fetch(let fetch): Task { await self.call(fetch) }
                 case .reply(let reply, let call): state.calls.finish(call, with: reply.bytes)
@@ -76,19 +76,19 @@ package final class RecordDriver: NodeFeature {
                     access.roster.records.hold(held, of: member)
                 }
             }
-            return state.exchange.nextDeadline
+            return state.sharing.nextDeadline
         }
         if let deadline { alarm.set(to: deadline) { [weak self] in self?.run { _, _ in } } }
     }
 
-    private func call(_ fetch: RecordExchange.Fetch) async {
+    private func call(_ fetch: RecordSharing.Fetch) async {
         var reply: RecordReply = .failed
         do throws(CallError) {
             let bytes: [UInt8] = try await access.call(
                 .record,
                 of: fetch.source,
                 body: fetch.request.bytes,
-                within: RecordExchange.callTimeout
+                within: RecordSharing.callTimeout
             )
             reply = RecordReply(bytes)
         } catch {
@@ -99,6 +99,6 @@ package final class RecordDriver: NodeFeature {
             default: break
             }
         }
-        run { $0.exchange.receive(reply, to: fetch, at: $1) }
+        run { $0.sharing.receive(reply, to: fetch, at: $1) }
     }
 }

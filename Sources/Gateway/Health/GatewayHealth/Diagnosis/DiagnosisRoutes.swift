@@ -6,8 +6,8 @@ package import HTTPServer
 
 /// `GET /status`, `GET /doctor` and `GET /metrics`: what is wrong, here and elsewhere.
 package struct DiagnosisRoutes: NodeFeature {
-    private let exchange: ViewExchange
-    private let linkTests: LinkTestExchange
+    private let views: ViewCalls
+    private let linkTests: LinkTestCalls
     private let findings: OwnFindings
     private let timer: SelfCheckTimer
     private let others: FindingCollector
@@ -25,12 +25,12 @@ package struct DiagnosisRoutes: NodeFeature {
         findings = OwnFindings(selfCheck, inquiry: inquiry, editor: selfCheck.editor)
         timer = SelfCheckTimer(findings, interval: settings.selfCheckInterval)
         others = FindingCollector(access, interval: settings.selfCheckInterval)
-        linkTests = LinkTestExchange(access: access)
-        exchange = ViewExchange(access: access, selfCheck: selfCheck, version: settings.version)
+        linkTests = LinkTestCalls(access: access)
+        views = ViewCalls(access: access, selfCheck: selfCheck, version: settings.version)
     }
 
     package func add(to methods: inout PeerMethods) {
-        methods.on(.view, exchange.answer)
+        methods.on(.view, views.answer)
         methods.on(.findings, findings.answer)
         methods.on(.test, linkTests.answer)
         inquiry.add(to: &methods)
@@ -42,12 +42,12 @@ package struct DiagnosisRoutes: NodeFeature {
     }
 
     package func add(to routes: inout Router) {
-        let witnesses = WitnessInquiry(exchange: exchange, history: selfCheck.history)
-        StatusRoute(own: findings, others: others, witnesses: witnesses, version: exchange.version)
+        let witnesses = WitnessInquiry(calls: views, history: selfCheck.history)
+        StatusRoute(own: findings, others: others, witnesses: witnesses, version: views.version)
             .add(to: &routes)
         let doctor = Doctor(
             selfCheck: selfCheck,
-            views: exchange,
+            views: views,
             linkTests: linkTests,
             foreign: foreign,
             others: others
@@ -57,7 +57,7 @@ package struct DiagnosisRoutes: NodeFeature {
             roster: selfCheck.access.roster,
             server: server,
             counts: selfCheck.counts,
-            version: exchange.version,
+            version: views.version,
             findings: findings
         ).add(to: &routes)
     }

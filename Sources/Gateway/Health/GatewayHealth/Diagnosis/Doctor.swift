@@ -22,8 +22,8 @@ struct Doctor: Sendable {
     private static let askedInAll: Int = 2_048
 
     let selfCheck: SelfCheck
-    let views: ViewExchange
-    let linkTests: LinkTestExchange
+    let views: ViewCalls
+    let linkTests: LinkTestCalls
     let foreign: ForeignViews
     let others: FindingCollector
 
@@ -106,15 +106,15 @@ struct Doctor: Sendable {
     private func ask(
         _ found: SelfCheck.Result,
         until end: Instant
-    ) async -> [(String, ViewExchange.PeerView)] {
+    ) async -> [(String, ViewCalls.PeerView)] {
         let roster = found.roster
         let known = ViewComparison.KnownMembers(roster, at: WallClock.microseconds / 1_000)
         let digest = ClusterView.digest(of: roster)
         let names = Self.some(of: roster)
         // Members that hang must not take all places until the end.
         let share = (end - MonotonicClock.now) / (names.count > Self.askedAtOnce ? 2 : 1)
-        var answers: [(String, ViewExchange.PeerView)] = []
-        await FanOut.ask(names, atMost: Self.askedAtOnce) { name -> ViewExchange.PeerView in
+        var answers: [(String, ViewCalls.PeerView)] = []
+        await FanOut.ask(names, atMost: Self.askedAtOnce) { name -> ViewCalls.PeerView in
             let left: Duration = min(share, end - MonotonicClock.now)
             guard left > .zero else { return .silent("The time ended before it was asked.") }
             return await views.ask(name, knowing: known, digest, within: left)

@@ -23,7 +23,7 @@ struct DoctorReport: Sendable {
     var hasQueues: Bool { witnesses.values.contains(where: \.view.hasQueues) }
     var silentMembers: Set<String> { Set(silent.keys) }
 
-    mutating func add(_ answer: ViewExchange.PeerView, of name: String) {
+    mutating func add(_ answer: ViewCalls.PeerView, of name: String) {
         switch answer {
         case .view(let witness): witnesses[name] = witness
         case .notAsked: break
@@ -67,9 +67,9 @@ struct DoctorReport: Sendable {
             for (target, linkTest) in linkTests {
                 run.add(linkTest, of: Link(from: tester, to: target), isSecond: isSecond)
             }
-        case .failure(.malformed): silent[tester] = silent[tester] ?? ViewExchange.unreadable
+        case .failure(.malformed): silent[tester] = silent[tester] ?? ViewCalls.unreadable
         case .failure(.call(let error)):
-            guard case .silent(let reason) = ViewExchange.answer(to: error) else { return }
+            guard case .silent(let reason) = ViewCalls.answer(to: error) else { return }
             silent[tester] = silent[tester] ?? reason
         }
     }

@@ -12,7 +12,7 @@ struct WitnessInquiry: Sendable {
     private static let limit = 3
     private static let timeout = Duration.seconds(1)
 
-    let exchange: ViewExchange
+    let calls: ViewCalls
     let history: MemberHistory
 
     /// Completes the troubles that this node cannot explain itself.
@@ -62,8 +62,8 @@ struct WitnessInquiry: Sendable {
         let known = ViewComparison.KnownMembers(roster, at: 0)
         let digest: String = ClusterView.digest(of: roster)
         var views: [ViewComparison.Witness] = []
-        await FanOut.ask(names) { [exchange] name in
-            await exchange.ask(name, knowing: known, digest, within: Self.timeout)
+        await FanOut.ask(names) { [calls] name in
+            await calls.ask(name, knowing: known, digest, within: Self.timeout)
         } take: { _, answer in
             if case .view(let witness) = answer { views.append(witness) }
         }

@@ -4,7 +4,7 @@ import Determinism
 
 /// Decides what one member does with one record: merge it, place it, and take it over.
 ///
-/// `JobExchange` reads the records, and saves what these functions have changed.
+/// `JobReplication` reads the records, and saves what these functions have changed.
 struct Replica: Sendable {
     let name: String
     let run: UInt64
@@ -20,7 +20,7 @@ struct Replica: Sendable {
     }
 
     /// No run is as high as the step between two epochs, so no start repeats one.
-    mutating func beginEpoch() { epoch &+= JobExchange.runLimit }
+    mutating func beginEpoch() { epoch &+= JobReplication.runLimit }
 
     // MARK: Changing
 

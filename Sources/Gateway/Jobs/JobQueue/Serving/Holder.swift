@@ -62,7 +62,7 @@ package struct Holder: Sendable {
     package static let callBytes: Int = 3 << 20
 
     private let limits: HolderLimits
-    private var exchange: JobExchange
+    private var replication: JobReplication
     private var workers = WaitingWorkers()
     private var senders = WaitingSenders()
     /// The requests that wait for what other members know.
@@ -76,8 +76,8 @@ package struct Holder: Sendable {
     private var outputs: [Output] = []
 
     /// - `limitBytes`: of one queue.
-    package init(_ exchange: JobExchange, limitBytes: Int) {
-        self.exchange = exchange
+    package init(_ replication: JobReplication, limitBytes: Int) {
+        self.replication = replication
         limits = HolderLimits(bytesOfQueue: limitBytes)
     }
 
@@ -87,26 +87,25 @@ package struct Holder: Sendable {
 
     /// A simulation lowers it, so that hundreds of jobs move as long as hundreds of thousands.
     package var pageSize: Int {
-        get { exchange.pageSize }
-        set { exchange.pageSize = newValue }
+        get { replication.pageSize }
+        set { replication.pageSize = newValue }
     }
 
-    package var members: QueueMembers { _read { yield exchange.members } }
+    package var members: QueueMembers { _read { yield replication.members } }
     /// Whether no client waits.
     package var isIdle: Bool { workers.isEmpty && deferred.isEmpty }
-    private var name: String { exchange.name }
+    private var name: String { replication.name }
 
     package var nextDeadline: Instant? {
-        [exchange.nextDeadline, workers.nextDeadline, senders.nextDeadline].compactMap(
-            \.self
-        ).min()
+        [replication.nextDeadline, workers.nextDeadline, senders.nextDeadline]
+            .compactMap(\.self).min()
     }
 
     package func run(of member: String) -> UInt64? { members.members[member]?.run }
 
     package mutating func setMembers(_ members: [String: QueueMember], at now: Instant) {
-        guard exchange.setMembers(members, at: now) else { return }
-        let view = exchange.members
+        guard replication.setMembers(members, at: now) else { return }
+        let view = replication.members
         let name = name
         let dismissed = workers.dismiss { view.servers(of: $0).first != name }
         outputs += dismissed.map { .reply(.leased([]), to: $0) }
@@ -131,18 +130,19 @@ package struct Holder: Sendable {
         case .cancel(let ticket): workers.cancel(ticket)
         case .call(let call, let member, let ticket):
             let isFull = diskRoom < Self.callBytes || bytesBefore >= limits.storedBytes
-            let reply = try exchange.answer(call, from: member, isFull: isFull, in: &table, at: now)
+            let reply =
+                try replication.answer(call, from: member, isFull: isFull, in: &table, at: now)
             outputs.append(.answer(reply, to: ticket))
         case .reply(let reply, let member):
-            let copied = try exchange.receive(reply, from: member, in: &table, at: now)
+            let copied = try replication.receive(reply, from: member, in: &table, at: now)
             senders.note(copied: copied, at: now)
             if !members.takesJobs(member) {
                 needsSubstitutes = true
                 workers.wakeAll()
             }
-        case .sighting(let member): exchange.sight(member, at: now)
-        case .missed: exchange.noteMissed(at: now)
-        case .returned: exchange.noteReturn(at: now)
+        case .sighting(let member): replication.sight(member, at: now)
+        case .missed: replication.noteMissed(at: now)
+        case .returned: replication.noteReturn(at: now)
         case .undelivered(let tokens): undelivered += tokens
         case .stop(let refusesAll):
             refusesWorkers = true
@@ -157,7 +157,7 @@ package struct Holder: Sendable {
         diskRoom: inout Int,
         in table: inout Table
     ) throws(Table.Failure) -> [Output] {
-        if exchange.noteLateCalls(at: now) {
+        if replication.noteLateCalls(at: now) {
             needsSubstitutes = true
             workers.wakeAll()
         }
@@ -165,14 +165,14 @@ package struct Holder: Sendable {
             try take(.request(request, ticket), diskRoom: &diskRoom, in: &table, at: now)
         }
         if !undelivered.isEmpty {
-            let outcomes = try exchange.requests.giveBack(undelivered, in: &table, at: now)
+            let outcomes = try replication.requests.giveBack(undelivered, in: &table, at: now)
             undelivered = zip(undelivered, outcomes).filter { $1 == .later }.map(\.0)
         }
         if Swift.exchange(&needsSubstitutes, with: false) {
-            try exchange.place(senders.uncopied, areAwaited: true, in: &table, at: now)
+            try replication.place(senders.uncopied, areAwaited: true, in: &table, at: now)
         }
-        outputs += try workers.serve(by: &exchange, in: &table, at: now)
-        for (member, call) in try exchange.advance(to: now, in: &table) {
+        outputs += try workers.serve(by: &replication, in: &table, at: now)
+        for (member, call) in try replication.advance(to: now, in: &table) {
             outputs.append(.call(call, member: member))
         }
         // The sweep may have taken jobs over.
@@ -182,7 +182,7 @@ package struct Holder: Sendable {
         }
         outputs += Swift.exchange(&table.tally.newlyDamaged, with: [])
             .map { .damage($0.id, queue: $0.queue) }
-        if let run = exchange.higherRun { outputs.append(.outrun(run)) }
+        if let run = replication.higherRun { outputs.append(.outrun(run)) }
         return Swift.exchange(&outputs, with: [])
     }
 
@@ -205,7 +205,7 @@ package struct Holder: Sendable {
             return try configure(change, of: (request, ticket), in: &table, at: now)
         case .lease(let demands):
             guard !refusesWorkers else { return .later }
-            let serves = exchange.members.servers(of: queue).first == name
+            let serves = replication.members.servers(of: queue).first == name
             let end: Instant = now + (serves ? request.wait : min(request.wait, Self.strayWait))
             let wait = WaitingWorkers.Wait(ticket: ticket, demands: demands, start: now, end: end)
             return workers.add(wait, to: queue) ? nil : .leased([])
@@ -213,11 +213,11 @@ package struct Holder: Sendable {
             for name in names { workers.note(name, of: queue, busyFor: .zero, at: now) }
             return .outcomes([])
         case .learn(let settings):
-            exchange.inquiries.learn(settings, of: queue, at: now)
+            replication.inquiries.learn(settings, of: queue, at: now)
             workers.wake([queue], at: now)
             return .outcomes(members.servers(of: queue).map { .ask($0) })
         case .purge(let purge):
-            return try exchange.requests.purge(purge, in: queue, &table, at: now)
+            return try replication.requests.purge(purge, in: queue, &table, at: now)
         case _ where request.isReading: return try read(request, in: &table, at: now)
         default: return .outcomes(try outcomes(of: request, in: &table, at: now))
         }
@@ -230,7 +230,7 @@ package struct Holder: Sendable {
         at now: Instant
     ) throws(Table.Failure) -> [JobRequests.Outcome] {
         let queue = request.queue
-        let requests = exchange.requests
+        let requests = replication.requests
         switch request.action {
         case .acknowledge(let tokens):
             workers.progress.finish(in: queue, at: now)
@@ -251,7 +251,7 @@ package struct Holder: Sendable {
                 outcomes.append(try requests.steer(id, by: request.action, in: &table, at: now))
             }
             // A primary that is frozen shows only in a call.
-            for case .ask(let primary) in outcomes { exchange.callSoon([primary]) }
+            for case .ask(let primary) in outcomes { replication.callSoon([primary]) }
             return outcomes
         default: return []
         }
@@ -264,7 +264,8 @@ package struct Holder: Sendable {
         at now: Instant
     ) throws(Table.Failure) -> QueueReply? {
         let queue = asked.request.queue
-        guard let known = exchange.knowledge(of: .init(queue: queue), table.tally, at: now) else {
+        guard let known = replication.knowledge(of: .init(queue: queue), table.tally, at: now)
+        else {
             deferred.append(asked)
             return nil
         }
@@ -278,7 +279,7 @@ package struct Holder: Sendable {
         if known.settings == nil, table.tally.settings.count >= HolderLimits.queues {
             return .refused(.tooManyQueues, limit: HolderLimits.queues)
         }
-        try exchange.requests.store(next, of: queue, in: &table, at: now)
+        try replication.requests.store(next, of: queue, in: &table, at: now)
         let ids: [JobSeries] = [JobSeries(JobIDs.settings(of: queue))]
         senders.add(asked.ticket, of: .settings(next.values), in: queue, awaiting: ids, at: now)
         return nil
@@ -300,7 +301,8 @@ package struct Holder: Sendable {
             return .refused(.keyReused, limit: count)
         }
         guard
-            let known = exchange.knowledge(of: .init(queue: queue, key: key), table.tally, at: now)
+            let known =
+                replication.knowledge(of: .init(queue: queue, key: key), table.tally, at: now)
         else {
             deferred.append(asked)
             return nil
@@ -327,7 +329,7 @@ package struct Holder: Sendable {
                 return refusal
             }
         }
-        let requests = exchange.requests
+        let requests = replication.requests
         for (ids, indices) in series {
             let options = jobs[indices.lowerBound].options(over: known.settings?.values?.defaults)
             let contents: [JobContent] = jobs[indices].map(\.content)
@@ -350,7 +352,7 @@ package struct Holder: Sendable {
             guard
                 try table.records(after: key.belowKey, limit: 1).first?.job.id.belowKey
                     != key.belowKey,
-                let known = exchange.knowledge(
+                let known = replication.knowledge(
                     of: .init(queue: queue, key: key),
                     table.tally,
                     at: now
@@ -369,7 +371,7 @@ package struct Holder: Sendable {
         in table: inout Table,
         at now: Instant
     ) throws(Table.Failure) -> QueueReply {
-        let requests = exchange.requests
+        let requests = replication.requests
         guard case .count = request.action else {
             return try requests.read(request, in: &table, at: now)
         }
@@ -388,10 +390,10 @@ package struct Holder: Sendable {
     }
 
     package func holdings(_ tally: JobTally) -> JobHoldings {
-        var holdings = exchange.requests.holdings(tally)
-        holdings.copyingCalls = exchange.copyingCalls
-        holdings.isFlushed = exchange.isFlushed(tally)
-        holdings.isSwept = exchange.hasSwept || tally.isEmpty
+        var holdings = replication.requests.holdings(tally)
+        holdings.copyingCalls = replication.copyingCalls
+        holdings.isFlushed = replication.isFlushed(tally)
+        holdings.isSwept = replication.hasSwept || tally.isEmpty
         return holdings
     }
 }

@@ -2,9 +2,9 @@
 
 package import Determinism
 
-/// What senders, workers and operators ask of a holder; `JobExchange.requests` has it.
+/// What senders, workers and operators ask of a holder; `JobReplication.requests` has it.
 ///
-/// Each function is one transaction, after which the exchange must advance.
+/// Each function is one transaction, after which the replication must advance.
 package struct JobRequests: Sendable {
     /// What has become of a request about one job.
     package enum Outcome: Equatable, Sendable {
@@ -39,7 +39,7 @@ package struct JobRequests: Sendable {
 
     /// Stores a series of jobs, except those whose id is known; returns how many are new.
     ///
-    /// A job has two copies once `JobExchange.receive` has returned its id.
+    /// A job has two copies once `JobReplication.receive` has returned its id.
     @discardableResult
     package func add<Table: JobTable>(
         _ contents: [JobContent],

@@ -53,9 +53,9 @@ package struct JobHoldings: Equatable, Sendable {
     package var onlyHere: Int = 0
     /// The jobs that no reachable member has confirmed, apart from those that are drained too.
     package var withoutOtherHolder: Int = 0
-    /// See `JobExchange.copyingCalls`.
+    /// See `JobReplication.copyingCalls`.
     package var copyingCalls: Int = 0
-    /// See `JobExchange.isFlushed`.
+    /// See `JobReplication.isFlushed`.
     package var isFlushed: Bool = true
     /// Whether every record was looked at since the members last changed.
     package var isSwept: Bool = true

@@ -83,7 +83,7 @@ struct WaitingWorkers: Sendable {
 
     /// Gives due jobs to the workers that have waited longest, and ends the waits that are over.
     mutating func serve<Table: JobTable>(
-        by source: inout JobExchange,
+        by source: inout JobReplication,
         in table: inout Table,
         at now: Instant
     ) throws(Table.Failure) -> [Holder.Output] {
@@ -122,7 +122,7 @@ struct WaitingWorkers: Sendable {
     private mutating func serve<Table: JobTable>(
         _ line: inout Line,
         of queue: String,
-        by source: inout JobExchange,
+        by source: inout JobReplication,
         in table: inout Table,
         at now: Instant
     ) throws(Table.Failure) -> [(Wait, QueueReply)] {

@@ -135,7 +135,7 @@ package struct JobRange: Sendable {
 
 /// The jobs on one member's disk.
 ///
-/// Each call of `JobExchange` is within one transaction. The exchange keeps no job in memory, and
+/// Each call of `JobReplication` is within one transaction. That keeps no job in memory, and
 /// every query has a limit, so a backlog costs only disk. Limits count jobs, and a query cuts the
 /// records that it returns as it needs. Reading may fill a cache.
 package protocol JobTable {

@@ -12,10 +12,10 @@ import OutboxProtocol
 import Reactor
 import Synchronization
 
-/// Makes the calls and the journal's operations that `OutboxExchange` asks for, each in a task.
+/// Makes the calls and the journal's operations that `OutboxDelivery` asks for, each in a task.
 final class OutboxDriver: Sendable {
     private struct State: Sendable {
-        var exchange: OutboxExchange
+        var delivery: OutboxDelivery
         var calls: [UInt64: Task<Void, Never>] = [:]
     }
 
@@ -33,10 +33,10 @@ final class OutboxDriver: Sendable {
         self.access = access
         self.results = results
         self.logger = logger
-        state = Mutex(State(exchange: OutboxExchange(identity: journal.openingIdentity)))
+        state = Mutex(State(delivery: OutboxDelivery(identity: journal.openingIdentity)))
     }
 
-    private static let metrics: [Metric<OutboxExchange>] = [
+    private static let metrics: [Metric<OutboxDelivery>] = [
         .counter("outbox_retries", "Failed attempts to deliver a durable message.") { $0.retries },
         .gauge(
             "journal_outdated",
@@ -45,21 +45,21 @@ final class OutboxDriver: Sendable {
         ) { $0.isOutdated ? 1 : 0 },
     ]
 
-    var readings: Readings { state.withLock { Readings(Self.metrics, of: $0.exchange) } }
+    var readings: Readings { state.withLock { Readings(Self.metrics, of: $0.delivery) } }
 
     /// For a node without a journal.
     static var noReadings: Readings { Readings(metrics, of: nil) }
 
     /// Makes sure that the messages of a member are sent.
-    func wake(_ name: String) { run { $0.exchange.wake(name) } }
+    func wake(_ name: String) { run { $0.delivery.wake(name) } }
 
     /// Starts the deliveries to members that are alive again.
     ///
     /// The exchange asks the roster under the same lock, so no return is missed.
     func membersChanged() {
-        guard state.withLock({ !$0.exchange.absent.isEmpty }) else { return }
+        guard state.withLock({ !$0.delivery.absent.isEmpty }) else { return }
         tasks.membersChanged { [self] in
-            let absent = state.withLock { $0.exchange.absent }
+            let absent = state.withLock { $0.delivery.absent }
             for name in absent where access.roster.isPresent(name) { wake(name) }
         }
     }
@@ -68,7 +68,7 @@ final class OutboxDriver: Sendable {
     func reason(for name: String) -> OutboxReason {
         guard access.roster.isPresent(name) else { return .memberAway }
         return
-            switch state.withLock({ $0.exchange.failure(for: name, at: MonotonicClock.now) })
+            switch state.withLock({ $0.delivery.failure(for: name, at: MonotonicClock.now) })
         {
         case .inboxFull: .inboxFull
         // An offer may have waited for the whole restart.
@@ -82,7 +82,7 @@ final class OutboxDriver: Sendable {
         let deadline: Instant? = state.withLock { state in
             change(&state)
             let now = MonotonicClock.now
-            for output in state.exchange.advance(
+            for output in state.delivery.advance(
                 to: now,
                 seed: seed,
                 isPresent: access.roster.isPresent
@@ -94,7 +94,7 @@ final class OutboxDriver: Sendable {
                 case .outdated(let member): Task { self.warnOfOlderCopy(noticedBy: member) }
                 }
             }
-            return state.exchange.nextDeadline
+            return state.delivery.nextDeadline
         }
         if let deadline { alarm.set(to: deadline) { [weak self] in self?.run { _ in } } }
     }
@@ -113,7 +113,7 @@ final class OutboxDriver: Sendable {
         }
         let result: OutboxCallResult
         do throws(CallError) {
-            let timeout = OutboxExchange.callTimeout
+            let timeout = OutboxDelivery.callTimeout
             let reply = try await access.call(
                 method,
                 of: call.recipient,
@@ -136,7 +136,7 @@ final class OutboxDriver: Sendable {
         }
         run { state in
             state.calls[call.id] = nil
-            state.exchange.receive(result, of: call.id, to: call.recipient)
+            state.delivery.receive(result, of: call.id, to: call.recipient)
         }
     }
 
@@ -147,7 +147,7 @@ final class OutboxDriver: Sendable {
         } catch {
             answer = error.canGoOn ? .failed : .closed
         }
-        run { $0.exchange.receive(answer, for: name) }
+        run { $0.delivery.receive(answer, for: name) }
     }
 
     private func perform(_ request: OutboxRequest, for name: String) async throws(JournalError)

@@ -7,15 +7,15 @@ import Testing
 @testable import OutboxProtocol
 
 /// Single steps of the delivery to the member `a`.
-@Suite(.scoped) struct OutboxExchangeTests {
-    private typealias Output = OutboxExchange.Output
+@Suite(.scoped) struct OutboxDeliveryTests {
+    private typealias Output = OutboxDelivery.Output
 
     private static let read = Output.ask(
         .read(after: 0, limit: 2_048, payloadBytes: 512 << 10),
         for: "a"
     )
 
-    private var exchange = OutboxExchange(identity: 7)
+    private var delivery = OutboxDelivery(identity: 7)
     private var now = Instant.origin
     private var isPresent = true
     /// The outputs of the last step.
@@ -30,16 +30,16 @@ import Testing
     private var call: OutboxCall? { if case .call(let call)? = outputs.last { call } else { nil } }
 
     private mutating func advance() {
-        outputs = exchange.advance(to: now, seed: 1) { [isPresent] _ in isPresent }
+        outputs = delivery.advance(to: now, seed: 1) { [isPresent] _ in isPresent }
     }
 
     private mutating func wake() {
-        exchange.wake("a")
+        delivery.wake("a")
         advance()
     }
 
     private mutating func answer(_ answer: OutboxRequest.Answer) {
-        exchange.receive(answer, for: "a")
+        delivery.receive(answer, for: "a")
         advance()
     }
 
@@ -50,14 +50,14 @@ import Testing
     }
 
     private mutating func end(_ result: OutboxCallResult) throws {
-        exchange.receive(result, of: try #require(call).id, to: "a")
+        delivery.receive(result, of: try #require(call).id, to: "a")
         advance()
     }
 
     /// Waits for the end of the pause, and returns its length.
     @discardableResult
     private mutating func pause() throws -> Duration {
-        let time = try #require(exchange.nextDeadline) - now
+        let time = try #require(delivery.nextDeadline) - now
         now += time
         advance()
         return time
@@ -71,7 +71,7 @@ import Testing
         #expect(outputs == [Self.read])
         answer(.messages([]))
         answer(.nextAttempt(in: nil))
-        #expect(outputs == [] && exchange.isIdle)
+        #expect(outputs == [] && delivery.isIdle)
     }
 
     @Test(arguments: [(0, 1), (3, 8), (6, 60), (99, 60)])
@@ -83,23 +83,23 @@ import Testing
         #expect(request == .postpone(1, for: .seconds(seconds)))
         answer(.failed)
         let time = try pause()
-        #expect(time == .seconds(seconds) && outputs == [Self.read] && exchange.retries == 1)
+        #expect(time == .seconds(seconds) && outputs == [Self.read] && delivery.retries == 1)
     }
 
     @Test mutating func `a member that is away gets nothing until it is woken`() throws {
         isPresent = false
         try offer([OutboxMessage(1)], .confirmed(nil))
         answer(.stored)
-        #expect(outputs == [] && exchange.absent == ["a"] && exchange.nextDeadline == nil)
+        #expect(outputs == [] && delivery.absent == ["a"] && delivery.nextDeadline == nil)
         isPresent = true
         wake()
-        #expect(outputs == [Self.read] && exchange.absent == [])
+        #expect(outputs == [Self.read] && delivery.absent == [])
     }
 
     @Test mutating func `a call counts as not confirmed after five seconds`() {
         answer(.messages([OutboxMessage(1)]))
-        #expect(exchange.failure(for: "a", at: now + .seconds(5)) == nil)
-        #expect(exchange.failure(for: "a", at: now + .seconds(6)) == .notConfirmed)
+        #expect(delivery.failure(for: "a", at: now + .seconds(5)) == nil)
+        #expect(delivery.failure(for: "a", at: now + .seconds(6)) == .notConfirmed)
     }
 
     @Test mutating func `a full inbox gets small offers, at least once a second`() throws {
@@ -110,7 +110,7 @@ import Testing
         }
         #expect(pauses == [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000].map { .milliseconds($0) })
         #expect(request == .read(after: 0, limit: 64, payloadBytes: 512 << 10))
-        #expect(exchange.failure(for: "a", at: now) == .inboxFull && exchange.retries == 0)
+        #expect(delivery.failure(for: "a", at: now) == .inboxFull && delivery.retries == 0)
     }
 
     @Test mutating func `a batch that a member cannot read is sent once more, without topics`()
@@ -124,7 +124,7 @@ import Testing
 
     @Test mutating func `a closed journal is not asked again`() {
         answer(.closed)
-        #expect(outputs == [] && exchange.nextDeadline == nil)
+        #expect(outputs == [] && delivery.nextDeadline == nil)
     }
 
     // MARK: Used numbers
@@ -138,7 +138,7 @@ import Testing
         try pause()
         try offer([OutboxMessage(5)], .confirmed(OutboxReply(highest: highest)))
         let isRenewed = if case .renewIdentity(5, _)? = request { true } else { false }
-        #expect(isRenewed == (highest > 5) && exchange.isOutdated == isRenewed)
+        #expect(isRenewed == (highest > 5) && delivery.isOutdated == isRenewed)
     }
 
     @Test mutating func `a new identity that the journal cannot store is asked for again`() throws {

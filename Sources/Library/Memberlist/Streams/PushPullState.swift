@@ -7,7 +7,7 @@ import Reactor
 import Wire
 
 /// Exchanges member tables, and the application's state, with peers (protocol §6.2, §13.3).
-final class StateExchange {
+final class PushPullState {
     private unowned let node: NodeLoop
     /// The size of the last state that was sent.
     private(set) var localStateBytes = 0

@@ -6,7 +6,7 @@ package import Determinism
 ///
 /// Members, calls, replies and the time go in, with the table as one transaction sees it. The
 /// driver makes the returned calls and replies only after the commit.
-package struct JobExchange: Sendable {
+package struct JobReplication: Sendable {
     /// Above every run.
     package static let runLimit: UInt64 = 1 << 48
 

@@ -10,7 +10,7 @@ package import Determinism
 /// the owner does not have to answer the whole cluster. For example, when a member adds an instance
 /// with tags, its tag names a new version, and each node fetches that once. Call `advance(to:)`
 /// after each change.
-package struct RecordExchange: Sendable {
+package struct RecordSharing: Sendable {
     package struct Fetch: Equatable, Sendable {
         package let request: RecordRequest
         /// The member to call.

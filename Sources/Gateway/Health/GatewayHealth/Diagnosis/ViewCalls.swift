@@ -9,7 +9,7 @@ package import Memberlist
 import Reactor
 
 /// Tells other members what this node sees, and asks them for the same.
-package struct ViewExchange: Sendable {
+package struct ViewCalls: Sendable {
     /// What a member has answered.
     enum PeerView: Sendable {
         case view(ViewComparison.Witness)

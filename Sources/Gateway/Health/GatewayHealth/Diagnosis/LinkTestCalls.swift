@@ -5,7 +5,7 @@ import LinkDiagnosis
 package import Memberlist
 
 /// Has members try their links, with the method `pingd.test` (docs/internals/lane-protocol.md §8).
-package struct LinkTestExchange: Sendable {
+package struct LinkTestCalls: Sendable {
     let access: NodeAccess
 
     /// Answers the method.

@@ -13,7 +13,7 @@ import HeapModule
 ///
 /// `OutboxDriver` and `OutboxSimulation` execute the outputs, report each result, and then call
 /// `advance`. docs/internals/outbox.md describes the steps.
-package struct OutboxExchange: Sendable {
+package struct OutboxDelivery: Sendable {
     package enum Output: Equatable, Sendable {
         /// Needs one `OutboxRequest.Answer`. A recipient has one such request at a time.
         case ask(OutboxRequest, for: String)
@@ -123,7 +123,7 @@ package struct OutboxBatchLimits: Sendable {
     package init() {}
 }
 
-/// What the deliveries of an `OutboxExchange` share, and the circumstances of the present event.
+/// What the deliveries of an `OutboxDelivery` share, and the circumstances of the present event.
 struct DeliveryContext: Sendable {
     struct Pause: Comparable {
         let end: Instant
@@ -149,7 +149,7 @@ struct DeliveryContext: Sendable {
     var chance = SplitMix64(seed: 0)
     /// Whether the event's recipient is alive or suspect.
     var isPresent = false
-    var outputs: [OutboxExchange.Output] = []
+    var outputs: [OutboxDelivery.Output] = []
 
     init(identity: UInt64, limits: OutboxBatchLimits) {
         self.identity = identity
