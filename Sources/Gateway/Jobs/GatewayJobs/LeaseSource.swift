@@ -5,7 +5,7 @@ import GatewayRequests
 import JobQueue
 import Reactor
 
-/// Leases jobs for a line of workers, at whichever member serves their queue.
+/// Leases jobs for the waiting workers, at whichever member serves their queue.
 struct LeaseSource: Sendable {
     typealias Jobs = [JobRequests.Leased]
 
@@ -138,7 +138,7 @@ struct LeaseSource: Sendable {
     }
 }
 
-/// The demands of one call of a line, whose waits count from `start`.
+/// The demands of one call for several polls, whose waits count from `start`.
 private struct Demands {
     let all: [JobDemand]
     let queue: String

@@ -23,7 +23,7 @@ package final class QueueClient: Sendable {
     private let search: HolderSearch
     private let adder: JobAdder
     private let changer: LeaseChanger
-    private let workers: WorkerLines
+    private let workers: PollDriver
 
     init(_ access: NodeAccess, _ directory: HolderDirectory, _ driver: JobDriver?) {
         self.driver = driver
@@ -34,7 +34,7 @@ package final class QueueClient: Sendable {
         )
         adder = JobAdder(search)
         changer = LeaseChanger(search)
-        workers = WorkerLines(LeaseSource(search, changer))
+        workers = PollDriver(LeaseSource(search, changer))
     }
 
     var access: NodeAccess { search.access }

@@ -29,7 +29,7 @@ final class SharedCalls<Key: Hashable & Sendable, Request: Sendable, Answer: Sen
         var start: Instant = .distantFuture
     }
 
-    private struct Line: Sendable {
+    private struct Calls: Sendable {
         var openCalls: Int = 0
         var next = Batch()
 
@@ -43,16 +43,16 @@ final class SharedCalls<Key: Hashable & Sendable, Request: Sendable, Answer: Sen
     private static var holdTime: Duration { .milliseconds(100) }
 
     private let carry: Carry
-    private let lines = Mutex<[Key: Line]>([:])
+    private let byKey = Mutex<[Key: Calls]>([:])
     private let alarm = Alarm()
 
     init(_ carry: @escaping Carry) { self.carry = carry }
 
     /// `nil` if the task is cancelled while it shares a call; the request is made all the same.
     func ask(_ request: Request, of load: Load, in key: Key) async -> Answer? {
-        let goesAlone: Bool = lines.withLock { lines in
-            guard lines[key] == nil || load.isFull else { return false }
-            lines[key, default: Line()].openCalls += 1
+        let goesAlone: Bool = byKey.withLock { byKey in
+            guard byKey[key] == nil || load.isFull else { return false }
+            byKey[key, default: Calls()].openCalls += 1
             return true
         }
         guard !goesAlone else {
@@ -61,15 +61,15 @@ final class SharedCalls<Key: Hashable & Sendable, Request: Sendable, Answer: Sen
         }
         let waiter = Waiter<Answer>()
         let now: Instant = MonotonicClock.now
-        let full: Batch? = lines.withLock { lines in
-            var line: Line = lines.removeValue(forKey: key) ?? Line()
-            defer { lines[key] = line }
-            line.next.requests.append(request)
-            line.next.waiters.append(waiter)
-            line.next.load.jobs += max(1, load.jobs)
-            line.next.load.bytes += load.bytes
-            line.next.start = min(line.next.start, now)
-            return line.openCalls == 0 || line.next.load.isFull ? line.depart() : nil
+        let full: Batch? = byKey.withLock { byKey in
+            var calls: Calls = byKey.removeValue(forKey: key) ?? Calls()
+            defer { byKey[key] = calls }
+            calls.next.requests.append(request)
+            calls.next.waiters.append(waiter)
+            calls.next.load.jobs += max(1, load.jobs)
+            calls.next.load.bytes += load.bytes
+            calls.next.start = min(calls.next.start, now)
+            return calls.openCalls == 0 || calls.next.load.isFull ? calls.depart() : nil
         }
         if let full { call(full, of: key) } else { wake(at: now + Self.holdTime) }
         return await waiter.wait()
@@ -84,11 +84,11 @@ final class SharedCalls<Key: Hashable & Sendable, Request: Sendable, Answer: Sen
     }
 
     private func endCall(of key: Key) {
-        let next: Batch? = lines.withLock { lines in
-            guard var line = lines.removeValue(forKey: key) else { return nil }
-            line.openCalls -= 1
-            let next: Batch? = line.depart()
-            if line.openCalls > 0 { lines[key] = line }
+        let next: Batch? = byKey.withLock { byKey in
+            guard var calls = byKey.removeValue(forKey: key) else { return nil }
+            calls.openCalls -= 1
+            let next: Batch? = calls.depart()
+            if calls.openCalls > 0 { byKey[key] = calls }
             return next
         }
         if let next { call(next, of: key) }
@@ -98,10 +98,10 @@ final class SharedCalls<Key: Hashable & Sendable, Request: Sendable, Answer: Sen
         alarm.set(to: time) { [weak self] in
             guard let self else { return }
             let now: Instant = MonotonicClock.now
-            let (overdue, next): ([(Key, Batch)], Instant?) = lines.withLock { lines in
-                let keys: [Key] = lines.filter { $1.next.start + Self.holdTime <= now }.map(\.key)
-                let batches = keys.compactMap { key in lines[key]?.depart().map { (key, $0) } }
-                return (batches, lines.values.map(\.next.start).min())
+            let (overdue, next): ([(Key, Batch)], Instant?) = byKey.withLock { byKey in
+                let keys: [Key] = byKey.filter { $1.next.start + Self.holdTime <= now }.map(\.key)
+                let batches = keys.compactMap { key in byKey[key]?.depart().map { (key, $0) } }
+                return (batches, byKey.values.map(\.next.start).min())
             }
             for (key, batch) in overdue { call(batch, of: key) }
             if let next, next < .distantFuture { wake(at: next + Self.holdTime) }

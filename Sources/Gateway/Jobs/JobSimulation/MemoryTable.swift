@@ -7,7 +7,7 @@ package import JobQueue
 ///
 /// It stores each job alone, so it is the model for a table that cuts records.
 package struct MemoryTable: JobTable {
-    private struct Line: Hashable {
+    private struct ScheduleKey: Hashable {
         let queue: String
         let primary: String
     }
@@ -16,7 +16,7 @@ package struct MemoryTable: JobTable {
     private var contents: [Job.ID: JobContent] = [:]
     // The indexes; the lists of positions and ids are sorted.
     private var ids: [Job.ID] = []
-    private var schedule: [Line: [JobPosition]] = [:]
+    private var schedule: [ScheduleKey: [JobPosition]] = [:]
     private var removals: [Removal] = []
     /// In the order in which the jobs became unsent; new ones are sent first.
     private var unsent: [String: (new: [Job.ID], others: [Job.ID])] = [:]
@@ -88,21 +88,24 @@ package struct MemoryTable: JobTable {
     package func scheduled(in queue: String, of primary: String, _ range: JobRange, limit: Int)
         -> [JobRecord]
     {
-        let line: [JobPosition] = schedule[Line(queue: queue, primary: primary)] ?? []
-        let positions = line[line.index(above: range.after)...].prefix { $0.turn <= range.dueBy }
+        let ordered: [JobPosition] = schedule[ScheduleKey(queue: queue, primary: primary)] ?? []
+        let positions = ordered[ordered.index(above: range.after)...].prefix {
+            $0.turn <= range.dueBy
+        }
         return records(
             positions.filter { $0.phase == range.phase ?? $0.phase }.prefix(limit).map(\.id)
         )
     }
 
     package func nextDue(in queue: String, of primary: String, after now: Instant) -> Instant? {
-        schedule[Line(queue: queue, primary: primary)]?.first { $0.turn > now }?.turn
+        schedule[ScheduleKey(queue: queue, primary: primary)]?.first { $0.turn > now }?.turn
     }
 
     package func notDue(in queue: String, of primary: String, at now: Instant)
         -> (delayed: Int, running: Int)
     {
-        let jobs = schedule[Line(queue: queue, primary: primary)]?.filter { $0.turn > now } ?? []
+        let jobs =
+            schedule[ScheduleKey(queue: queue, primary: primary)]?.filter { $0.turn > now } ?? []
         let running = jobs.count { $0.phase == .running }
         return (jobs.count - running, running)
     }
@@ -159,7 +162,7 @@ package struct MemoryTable: JobTable {
         let job: Job = record.job
         if other == nil { ids.set(job.id, isPresent: isPresent) }
         if record.isScheduled {
-            schedule[Line(queue: job.queue, primary: job.primary), default: []]
+            schedule[ScheduleKey(queue: job.queue, primary: job.primary), default: []]
                 .set(job.position, isPresent: isPresent)
         }
         if let time = record.removal {

@@ -16,7 +16,7 @@ struct WaitingWorkers: Sendable {
         }
     }
 
-    private struct Line: Sendable {
+    private struct QueueWaits: Sendable {
         /// In the order of their arrival.
         var waits: [Wait] = []
         /// When a job may become due, or a wait ends.
@@ -32,7 +32,7 @@ struct WaitingWorkers: Sendable {
     /// Jobs that one transaction may look at in vain for a queue, such as expired ones.
     private static let searchLimit: Int = 1_000
 
-    private var lines: [String: Line] = [:]
+    private var byQueue: [String: QueueWaits] = [:]
     private var queueOfTicket: [Holder.Ticket: String] = [:]
     /// Until when each worker of each queue counts.
     private var present: [String: [String: Instant]] = [:]
@@ -41,15 +41,15 @@ struct WaitingWorkers: Sendable {
     /// The queues to look at in the next transaction.
     private var woken: Set<String> = []
     var progress = QueueProgress()
-    /// No line wakes earlier.
+    /// No queue wakes earlier.
     private(set) var nextDeadline: Instant?
 
-    var isEmpty: Bool { lines.isEmpty }
+    var isEmpty: Bool { byQueue.isEmpty }
 
     /// Returns false if too many requests wait.
     mutating func add(_ wait: Wait, to queue: String) -> Bool {
         guard queueOfTicket.count < Self.limit else { return false }
-        lines[queue, default: Line()].waits.append(wait)
+        byQueue[queue, default: QueueWaits()].waits.append(wait)
         queueOfTicket[wait.ticket] = queue
         woken.insert(queue)
         return true
@@ -57,15 +57,15 @@ struct WaitingWorkers: Sendable {
 
     mutating func cancel(_ ticket: Holder.Ticket) {
         guard let queue = queueOfTicket.removeValue(forKey: ticket) else { return }
-        lines[queue]?.waits.removeAll { $0.ticket == ticket }
-        if lines[queue]?.waits.isEmpty == true { lines[queue] = nil }
+        byQueue[queue]?.waits.removeAll { $0.ticket == ticket }
+        if byQueue[queue]?.waits.isEmpty == true { byQueue[queue] = nil }
     }
 
     /// Has every queue looked at again, because jobs may be free that have not changed.
-    mutating func wakeAll() { woken.formUnion(lines.keys) }
+    mutating func wakeAll() { woken.formUnion(byQueue.keys) }
 
     mutating func wake(_ queues: Set<String>, at now: Instant) {
-        for queue in queues where lines[queue] != nil {
+        for queue in queues where byQueue[queue] != nil {
             woken.insert(queue)
             nextDeadline = now
         }
@@ -73,8 +73,8 @@ struct WaitingWorkers: Sendable {
 
     /// Ends the waits at these queues, and returns their tickets.
     mutating func dismiss(where isDismissed: (String) -> Bool) -> [Holder.Ticket] {
-        let queues = lines.keys.filter(isDismissed).sorted()
-        let tickets = queues.flatMap { lines.removeValue(forKey: $0)?.waits.map(\.ticket) ?? [] }
+        let queues = byQueue.keys.filter(isDismissed).sorted()
+        let tickets = queues.flatMap { byQueue.removeValue(forKey: $0)?.waits.map(\.ticket) ?? [] }
         for ticket in tickets { queueOfTicket[ticket] = nil }
         return tickets
     }
@@ -90,13 +90,13 @@ struct WaitingWorkers: Sendable {
         var queues = exchange(&woken, with: [])
         queues.formUnion(exchange(&table.tally.changedQueues, with: []))
         if let nextDeadline, nextDeadline <= now {
-            queues.formUnion(lines.lazy.filter { $0.value.wake <= now }.map(\.key))
-            self.nextDeadline = lines.values.lazy.map(\.wake).filter { $0 > now }.min()
+            queues.formUnion(byQueue.lazy.filter { $0.value.wake <= now }.map(\.key))
+            self.nextDeadline = byQueue.values.lazy.map(\.wake).filter { $0 > now }.min()
         }
         var outputs: [Holder.Output] = []
         for queue in queues.sorted() {
-            guard var line = lines.removeValue(forKey: queue) else { continue }
-            for (wait, reply) in try serve(&line, of: queue, by: &source, in: &table, at: now) {
+            guard var waiting = byQueue.removeValue(forKey: queue) else { continue }
+            for (wait, reply) in try serve(&waiting, of: queue, by: &source, in: &table, at: now) {
                 queueOfTicket[wait.ticket] = nil
                 let jobs: [JobRequests.Leased] =
                     if case .leased(let jobs) = reply { jobs } else { [] }
@@ -111,16 +111,16 @@ struct WaitingWorkers: Sendable {
                 if !jobs.isEmpty { progress.move(queue, at: now) }
                 outputs.append(.reply(reply, to: wait.ticket))
             }
-            guard !line.waits.isEmpty else { continue }
-            lines[queue] = line
-            nextDeadline = min(nextDeadline ?? line.wake, line.wake)
+            guard !waiting.waits.isEmpty else { continue }
+            byQueue[queue] = waiting
+            nextDeadline = min(nextDeadline ?? waiting.wake, waiting.wake)
         }
-        if lines.isEmpty { nextDeadline = nil }
+        if byQueue.isEmpty { nextDeadline = nil }
         return outputs
     }
 
     private mutating func serve<Table: JobTable>(
-        _ line: inout Line,
+        _ waiting: inout QueueWaits,
         of queue: String,
         by source: inout JobReplication,
         in table: inout Table,
@@ -133,17 +133,17 @@ struct WaitingWorkers: Sendable {
         if known != nil, settings?.isPaused != true {
             let lease: Duration = settings?.lease ?? QueueSettings.standardLease
             let (leases, hasMore) = try Self.lease(
-                to: line.waits,
+                to: waiting.waits,
                 of: queue,
                 for: lease,
                 by: source.requests,
                 in: &table,
                 at: now
             )
-            served = zip(line.waits, leases).map { ($0, .leased($1)) }
-            line.waits.removeFirst(served.count)
-            line.wake = now
-            guard !hasMore, !line.waits.isEmpty else { return served }
+            served = zip(waiting.waits, leases).map { ($0, .leased($1)) }
+            waiting.waits.removeFirst(served.count)
+            waiting.wake = now
+            guard !hasMore, !waiting.waits.isEmpty else { return served }
             prospect = try source.requests.prospect(in: queue, &table, at: now)
             source.callSoon(prospect.unasked)
         }
@@ -151,16 +151,16 @@ struct WaitingWorkers: Sendable {
         let delay: Duration = prospect.isHeld ? QueueBudget.heldLease : .zero
         let isReferred =
             prospect.isElsewhere && source.members.servers(of: queue).first != source.name
-        served += line.waits.filter { $0.end + delay <= now }
+        served += waiting.waits.filter { $0.end + delay <= now }
             .map { ($0, isReferred || prospect.isHeld ? .later : .leased([])) }
-        line.waits.removeAll { $0.end + delay <= now }
+        waiting.waits.removeAll { $0.end + delay <= now }
         if prospect.isHeld { woken.insert(queue) }
         let times: [Instant?] = [
-            line.waits.lazy.map { $0.end + delay }.min(), prospect.nextDue,
+            waiting.waits.lazy.map { $0.end + delay }.min(), prospect.nextDue,
             source.members.nextChange(after: now),
             prospect.isElsewhere ? now + QueueBudget.probePause : nil,
         ]
-        line.wake = times.compactMap(\.self).min() ?? now
+        waiting.wake = times.compactMap(\.self).min() ?? now
         return served
     }
 
@@ -224,11 +224,11 @@ struct WaitingWorkers: Sendable {
     }
 
     /// The queues that may have workers.
-    var queues: Set<String> { Set(lines.keys).union(present.keys) }
+    var queues: Set<String> { Set(byQueue.keys).union(present.keys) }
 
     func count(of queue: String, at now: Instant) -> Int {
         let recent = present[queue]?.filter { $0.value > now }.keys.map(\.self) ?? []
-        let waiting = lines[queue]?.waits.flatMap { $0.open(at: now).map(\.element.worker) } ?? []
+        let waiting = byQueue[queue]?.waits.flatMap { $0.open(at: now).map(\.element.worker) } ?? []
         return Set(recent + waiting).count
     }
 }

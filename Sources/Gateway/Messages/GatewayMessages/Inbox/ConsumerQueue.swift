@@ -44,14 +44,14 @@ final class ConsumerQueue: Sendable {
     }
 
     /// The requests of one name.
-    private struct Line: Sendable {
+    private struct Consumer: Sendable {
         var requests: Deque<Waiting> = []
         /// Wakes the task of this name.
         let changes: AsyncStream<Void>.Continuation
     }
 
     private struct State: Sendable {
-        var lines: [String: Line] = [:]
+        var consumers: [String: Consumer] = [:]
         var waiting = 0
         /// The number of the last request.
         var last: UInt64 = 0
@@ -159,7 +159,7 @@ final class ConsumerQueue: Sendable {
             state.noteRequest(of: consumer)
             state.acknowledged += UInt64(sequences.count - unknown.count)
             // A consumer that held as many messages as it may can get more now.
-            state.lines[consumer]?.changes.yield()
+            state.consumers[consumer]?.changes.yield()
         }
         return unknown
     }
@@ -169,7 +169,7 @@ final class ConsumerQueue: Sendable {
     /// - `isBusy`: whether the consumer holds a lease that has not expired.
     func hasWorker(_ name: String, isBusy: Bool) async -> Bool {
         let (isThere, last) = state.withLock { state in
-            let isWaiting = state.lines[name]?.requests.isEmpty == false
+            let isWaiting = state.consumers[name]?.requests.isEmpty == false
             let last = state.lastRequest[name]
             return (isWaiting || isBusy && last?.waits == true, last?.at)
         }
@@ -183,9 +183,9 @@ final class ConsumerQueue: Sendable {
     /// because each look waits for the disk.
     func wake(isPing: Bool = false) {
         state.withLock { state in
-            for line in state.lines.values
-            where !isPing || line.requests.contains(where: \.wanted.pings) {
-                line.changes.yield()
+            for consumer in state.consumers.values
+            where !isPing || consumer.requests.contains(where: \.wanted.pings) {
+                consumer.changes.yield()
             }
         }
     }
@@ -197,17 +197,17 @@ final class ConsumerQueue: Sendable {
         return state.withLock { state in
             guard state.waiting < Self.waitingLimit else { return false }
             state.waiting += 1
-            if state.lines[name] == nil {
+            if state.consumers[name] == nil {
                 let (changes, continuation) = AsyncStream<Void>.makeStream(
                     bufferingPolicy: .bufferingNewest(1)
                 )
-                state.lines[name] = Line(changes: continuation)
+                state.consumers[name] = Consumer(changes: continuation)
                 Task { await serve(name, changes) }
             }
-            state.lines[name]?.requests.append(
+            state.consumers[name]?.requests.append(
                 Waiting(number: number, wanted: wanted, deadline: deadline, waiter: waiter)
             )
-            state.lines[name]?.changes.yield()
+            state.consumers[name]?.changes.yield()
             return true
         }
     }
@@ -232,8 +232,8 @@ final class ConsumerQueue: Sendable {
                 break
             }
             let isDone = state.withLock { state in
-                guard state.lines[name]?.requests.isEmpty == true else { return false }
-                state.lines[name] = nil
+                guard state.consumers[name]?.requests.isEmpty == true else { return false }
+                state.consumers[name] = nil
                 return true
             }
             if isDone { return }
@@ -243,7 +243,7 @@ final class ConsumerQueue: Sendable {
     /// Returns the request that has waited longest, and the number of the last request of all.
     private func first(of name: String) -> (Waiting, last: UInt64)? {
         state.withLock { state in
-            state.lines[name]?.requests.first.map { ($0, state.last) }
+            state.consumers[name]?.requests.first.map { ($0, state.last) }
         }
     }
 
@@ -271,12 +271,15 @@ final class ConsumerQueue: Sendable {
     @discardableResult
     private func complete(_ number: UInt64, of name: String, with answer: LeaseResult?) -> Bool {
         let request = state.withLock { state -> Waiting? in
-            guard let index = state.lines[name]?.requests.firstIndex(where: { $0.number == number })
+            guard
+                let index = state.consumers[name]?.requests.firstIndex(where: {
+                    $0.number == number
+                })
             else { return nil }
             state.waiting -= 1
             // Ends the task of this name if no other request waits.
-            state.lines[name]?.changes.yield()
-            return state.lines[name]?.requests.remove(at: index)
+            state.consumers[name]?.changes.yield()
+            return state.consumers[name]?.requests.remove(at: index)
         }
         return request?.waiter.finish(with: answer) == true
     }
@@ -294,14 +297,14 @@ final class ConsumerQueue: Sendable {
         let (overdue, next) = state.withLock { state in
             var overdue: [Waiting] = []
             var others: Deque<Waiting> = []
-            for request in state.lines[name]?.requests ?? [] {
+            for request in state.consumers[name]?.requests ?? [] {
                 if request.number <= last, state.isEnding || request.deadline <= now {
                     overdue.append(request)
                 } else {
                     others.append(request)
                 }
             }
-            state.lines[name]?.requests = others
+            state.consumers[name]?.requests = others
             state.waiting -= overdue.count
             return (overdue, others.lazy.map(\.deadline).min())
         }

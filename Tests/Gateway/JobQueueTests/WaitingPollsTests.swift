@@ -7,8 +7,8 @@ import Testing
 @testable import JobQueue
 
 /// The polls of one queue at the node that their workers ask.
-@Suite(.scoped) final class PollLineTests {
-    private var line = PollLine()
+@Suite(.scoped) final class WaitingPollsTests {
+    private var line = WaitingPolls()
     private var now = Instant.origin
 
     private func demand(_ limit: Int = 1, wait: Int = 20, _ worker: String = "w") -> JobDemand {
@@ -31,7 +31,7 @@ import Testing
     @Test func `polls behind a call share the next, and get its jobs in their order`() {
         #expect(line.add(demand(), as: 1, at: now) == [.call(.waiting, [demand()])])
         for (number, wanted) in [(2, demand(2)), (3, demand(3)), (4, demand(1, "other"))] {
-            #expect(line.add(wanted, as: PollLine.Number(number), at: now) == [])
+            #expect(line.add(wanted, as: WaitingPolls.Number(number), at: now) == [])
         }
         #expect(
             line.receive(jobs(1...1), .waiting, at: now) == [
@@ -49,7 +49,7 @@ import Testing
     }
 
     @Test func `a client that leaves takes no job, and only the last one cancels a call`() {
-        for number: PollLine.Number in 1...4 { _ = line.add(demand(), as: number, at: now) }
+        for number: WaitingPolls.Number in 1...4 { _ = line.add(demand(), as: number, at: now) }
         _ = line.receive(jobs(1...1), .waiting, at: now)
         #expect(line.remove(2, at: now) == [] && line.remove(4, at: now) == [])
         #expect(
@@ -57,7 +57,7 @@ import Testing
                 .respond(to: 3, jobs(2...2)), .giveBack(jobs(3...4).map(\.token)),
             ]
         )
-        for number: PollLine.Number in 5...6 { _ = line.add(demand(), as: number, at: now) }
+        for number: WaitingPolls.Number in 5...6 { _ = line.add(demand(), as: number, at: now) }
         #expect(line.remove(5, at: now) == [.cancel])
         let (failed, actions) = line.fail(.waiting, at: now)
         #expect(failed == [] && actions == [.call(.waiting, [demand()])])
@@ -76,8 +76,8 @@ import Testing
     @Test func `a short poll behind a long one ends in time, after a look at the queue`() {
         _ = line.add(demand(), as: 1, at: now)
         _ = line.add(demand(wait: 1), as: 2, at: now)
-        #expect(line.advance(to: now + PollLine.slack) == [])
-        #expect(line.nextDeadline == now + .seconds(1) + PollLine.slack)
+        #expect(line.advance(to: now + WaitingPolls.slack) == [])
+        #expect(line.nextDeadline == now + .seconds(1) + WaitingPolls.slack)
         now += .seconds(2)
         #expect(line.advance(to: now) == [.call(.last, [demand(wait: 0)])])
         #expect(line.receive([], .last, at: now) == [.respond(to: 2, [])])
@@ -86,9 +86,9 @@ import Testing
 
     @Test func `the holder hears of workers that its call lacks, again and again`() {
         for (number, name) in ["a", "b", "a", "c"].enumerated() {
-            _ = line.add(demand(1, name), as: PollLine.Number(number), at: now)
+            _ = line.add(demand(1, name), as: WaitingPolls.Number(number), at: now)
         }
-        #expect(line.advance(to: now + PollLine.slack) == [.attend(["b", "c"])])
+        #expect(line.advance(to: now + WaitingPolls.slack) == [.attend(["b", "c"])])
         #expect(line.advance(to: now + .seconds(1)) == [])
         #expect(line.advance(to: now + .milliseconds(4_500)) == [.attend(["b", "c"])])
     }
@@ -99,10 +99,10 @@ import Testing
         seed: UInt64
     ) {
         var chance = SplitMix64(seed: seed)
-        var calls: [PollLine.Kind: (demands: [JobDemand], end: Instant)] = [:]
-        var open: [PollLine.Number: (limit: Int, end: Instant)] = [:]
+        var calls: [WaitingPolls.Kind: (demands: [JobDemand], end: Instant)] = [:]
+        var open: [WaitingPolls.Number: (limit: Int, end: Instant)] = [:]
         var (leased, arrived) = (Job.ID(0), [Job.ID]())
-        func act(_ actions: [PollLine.Action]) {
+        func act(_ actions: [WaitingPolls.Action]) {
             for action in actions {
                 switch action {
                 case .call(let kind, let demands):
@@ -119,7 +119,7 @@ import Testing
                 }
             }
         }
-        for step: PollLine.Number in 0..<600 {
+        for step: WaitingPolls.Number in 0..<600 {
             now += .milliseconds(20)
             if step < 400 {
                 let wanted = demand(
@@ -135,7 +135,7 @@ import Testing
                 act(line.remove(number, at: now))
             }
             act(line.advance(to: now))
-            for kind in [PollLine.Kind.waiting, .last] {
+            for kind in [WaitingPolls.Kind.waiting, .last] {
                 let hasJobs = chance.index(below: 30) == 0
                 guard let call = calls[kind], hasJobs || call.end <= now else { continue }
                 calls[kind] = nil

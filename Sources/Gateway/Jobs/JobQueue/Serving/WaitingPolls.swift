@@ -5,14 +5,14 @@ package import Determinism
 /// The workers that wait for the jobs of one queue, at the node that they have asked.
 ///
 /// A call for each poll would cost the holder a transaction whenever one begins or ends. So the
-/// node keeps one *waiting* call open for the first polls of the line, and the others move up when
+/// node keeps one *waiting* call open for the first polls, and the others move up when
 /// it returns. "No jobs" is true only if a holder has said so after the poll began. So a poll
 /// whose time is over, or that has none, shares a *last* call that does not wait. For example, if
 /// 5,000 polls of 20 s end one after the other, the holder gets 20 calls a second instead of 250.
 ///
 /// A call is cancelled only when all its polls have gone, because jobs may be on their way in its
 /// reply. Jobs that find their poll gone are given back.
-package struct PollLine: Sendable {
+package struct WaitingPolls: Sendable {
     package typealias Number = UInt64
 
     package enum Kind: Sendable {
@@ -40,7 +40,7 @@ package struct PollLine: Sendable {
     private struct Call: Sendable {
         /// The polls of each demand.
         let polls: [[Number]]
-        /// The polls that were in the line when the call began.
+        /// The polls that were waiting when the call began.
         let earlier: Int
         let end: Instant
         var isCancelled: Bool = false
