@@ -95,7 +95,7 @@ struct PingdCommand: ParsableCommand {
     @OptionGroup(title: "Services") var services: Flags<ServiceSettingGroup>
     @OptionGroup(title: "Public sites") var sites: Flags<PublicSettingGroup>
     @OptionGroup(title: "Automatic certificates") var certificates: Flags<ACMESettingGroup>
-    @OptionGroup(title: "Configuration and log") var source: SourceOptions
+    @OptionGroup(title: "Configuration and log") var source: ConfigurationFlags
     @OptionGroup(title: "Configuration and log") var log: Flags<LogSettings>
     @OptionGroup(title: "Protocol") var gossip: Flags<ProtocolSettings>
     @OptionGroup(title: "HTTP limits") var limits: Flags<HTTPLimitSettings>
@@ -114,7 +114,7 @@ struct PingdCommand: ParsableCommand {
 }
 
 /// Flags that are no settings.
-struct SourceOptions: ParsableArguments {
+struct ConfigurationFlags: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "YAML file with settings; also PINGD_CONFIG.",

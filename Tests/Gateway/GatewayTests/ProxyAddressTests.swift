@@ -151,7 +151,7 @@ import TextForms
             from: address
         )
         return try ProxyHead(name: "node1")
-            .pass(request, at: ApplicationTarget(request), hidesToken: false).fields
+            .pass(request, at: ProxiedPath(request), hidesToken: false).fields
     }
 
     @Test func `a client at a public address cannot speak for a proxy`() throws {

@@ -67,7 +67,7 @@ import Wire
             let site = try SiteView(settings, isSecure: false).pass(request)
             #expect(passed(site.fields) == atSite + Self.harmless, "\(client)")
             let api = try ProxyHead(name: "n")
-                .pass(request, at: ApplicationTarget(request), hidesToken: false)
+                .pass(request, at: ProxiedPath(request), hidesToken: false)
             #expect(passed(api.fields) == atAPI + Self.harmless, "\(client)")
         }
     }

@@ -23,7 +23,7 @@ import Testing
 
     init() { wake() }
 
-    private var request: OutboxRequest? {
+    private var request: DeliveryTask? {
         if case .ask(let request, _)? = outputs.last { request } else { nil }
     }
 
@@ -38,7 +38,7 @@ import Testing
         advance()
     }
 
-    private mutating func answer(_ answer: OutboxRequest.Answer) {
+    private mutating func answer(_ answer: DeliveryTask.Answer) {
         delivery.receive(answer, for: "a")
         advance()
     }

@@ -35,7 +35,7 @@ struct BackupRoute: Sendable {
         guard let journal else { throw .noJournal }
         guard request.method != .head else {
             // Without a copy its length is unknown, and so must not be sent (RFC 9110 §8.6).
-            return .attach(timeout: .seconds(5), HeadOnly(Head(.ok, fields: Self.fields)))
+            return .attach(timeout: .seconds(5), BodilessResponse(Head(.ok, fields: Self.fields)))
         }
         let backup: JournalBackup?
         do throws(JournalError) {
@@ -51,7 +51,7 @@ struct BackupRoute: Sendable {
 }
 
 /// Answers HEAD with a head that states no length.
-private final class HeadOnly: ClientListener {
+private final class BodilessResponse: ClientListener {
     private let head: Head
 
     init(_ head: Head) { self.head = head }

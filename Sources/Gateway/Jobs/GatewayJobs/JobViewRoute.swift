@@ -105,7 +105,7 @@ struct JobViewRoute: Sendable {
                 member >= cursor?.member ?? ""
                 ? .list(state, after: position, limit: limit) : .probe(wasSilent: false)
         }
-        let replies: [String: QueueReply] = await census.ask(ControlRound(actions))
+        let replies: [String: QueueReply] = await census.ask(RoundOfCalls(actions))
         let filled: [String] = members.filter {
             replies[$0].map { $0 != .jobs([], next: nil) } == true
         }

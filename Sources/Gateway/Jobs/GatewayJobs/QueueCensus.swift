@@ -33,7 +33,7 @@ struct QueueCensus: Sendable {
     mutating func askAll(_ action: QueueRequest.Action) async throws(Problem) -> [String:
         QueueReply]
     {
-        await ask(ControlRound(action, for: try members))
+        await ask(RoundOfCalls(action, for: try members))
     }
 
     mutating func carryOut<Control: QueueControl>(_ control: consuming Control)
@@ -59,7 +59,7 @@ struct QueueCensus: Sendable {
     }
 
     @discardableResult
-    mutating func ask(_ round: ControlRound, within timeout: Duration = QueueBudget.round) async
+    mutating func ask(_ round: RoundOfCalls, within timeout: Duration = QueueBudget.round) async
         -> [String: QueueReply]
     {
         let view: QueueMembers? = client.directory.view?.members

@@ -126,7 +126,7 @@ package final class QueueWatch: Sendable {
         -> [String: QueueReply]
     {
         var census = QueueCensus(of: queue, by: client)
-        return await census.ask(ControlRound(.count, for: members), within: timeout)
+        return await census.ask(RoundOfCalls(.count, for: members), within: timeout)
     }
 
     /// Shares one reading among all who wait, so that nothing piles up before a hanging disk.

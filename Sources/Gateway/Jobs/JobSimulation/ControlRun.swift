@@ -9,8 +9,8 @@ struct ControlRun {
         let timeout: Duration = QueueBudget.round
         private var action: QueueRequest.Action? = .count
 
-        mutating func nextRound(among members: [String], at now: Instant) -> ControlRound? {
-            action.take().map { ControlRound($0, for: members) }
+        mutating func nextRound(among members: [String], at now: Instant) -> RoundOfCalls? {
+            action.take().map { RoundOfCalls($0, for: members) }
         }
 
         func take(_ answers: HolderAnswers) {}
@@ -22,7 +22,7 @@ struct ControlRun {
     private let entrance: Int
     /// The members that have yet to answer, by the numbers of their errands.
     private var open: [Int: String] = [:]
-    private var next: ControlRound?
+    private var next: RoundOfCalls?
     /// When the present round has begun, or the next one begins.
     private var start: Instant = .origin
 

@@ -15,8 +15,8 @@ import HeapModule
 /// `advance`. docs/internals/outbox.md describes the steps.
 package struct OutboxDelivery: Sendable {
     package enum Output: Equatable, Sendable {
-        /// Needs one `OutboxRequest.Answer`. A recipient has one such request at a time.
-        case ask(OutboxRequest, for: String)
+        /// Needs one `DeliveryTask.Answer`. A recipient has one such request at a time.
+        case ask(DeliveryTask, for: String)
         /// Needs one `OutboxCallResult`, at the latest after `callTimeout`.
         case call(OutboxCall)
         /// The result of this call is not needed any more.
@@ -61,7 +61,7 @@ package struct OutboxDelivery: Sendable {
     /// Makes sure that the outbox is searched for a member's messages after this call.
     package mutating func wake(_ recipient: String) { events.append((recipient, .wake)) }
 
-    package mutating func receive(_ answer: OutboxRequest.Answer, for recipient: String) {
+    package mutating func receive(_ answer: DeliveryTask.Answer, for recipient: String) {
         events.append((recipient, .answer(answer)))
     }
 

@@ -12,7 +12,7 @@ struct RecipientDelivery: Sendable {
     enum Event {
         case wake
         case pauseEnded
-        case answer(OutboxRequest.Answer)
+        case answer(DeliveryTask.Answer)
         case result(OutboxCallResult, call: UInt64)
     }
 
@@ -115,7 +115,7 @@ struct RecipientDelivery: Sendable {
         }
     }
 
-    private mutating func handle(_ answer: OutboxRequest.Answer, _ context: inout DeliveryContext) {
+    private mutating func handle(_ answer: DeliveryTask.Answer, _ context: inout DeliveryContext) {
         switch (phase, answer) {
         case (.reading, .messages(let messages)):
             guard !messages.isEmpty else {
@@ -167,7 +167,7 @@ struct RecipientDelivery: Sendable {
         switch step {
         case .beginRound: beginRound(&context)
         case .renew(let number, let held, let step):
-            let request = OutboxRequest.renewIdentity(from: number, random: context.chance.next())
+            let request = DeliveryTask.renewIdentity(from: number, random: context.chance.next())
             ask(request, as: .renewing(from: number, held: held, then: step), &context)
         case .open(let new):
             window = new
@@ -186,7 +186,7 @@ struct RecipientDelivery: Sendable {
         isWoken = false
         guard context.isPresent else { return phase = .away }
         let limit = pace.limit ?? context.limits.messagesPerCall
-        let read = OutboxRequest.read(
+        let read = DeliveryTask.read(
             after: 0,
             limit: limit,
             payloadBytes: context.limits.offerBytes
@@ -300,7 +300,7 @@ struct RecipientDelivery: Sendable {
         guard let window, window.hasRoom(depth: depth, context.budget), context.isPresent else {
             return slide(&context)
         }
-        let read = OutboxRequest.read(
+        let read = DeliveryTask.read(
             after: window.end.number,
             limit: context.limits.messagesPerCall,
             payloadBytes: context.limits.windowBatchBytes
@@ -345,7 +345,7 @@ struct RecipientDelivery: Sendable {
     // MARK: Requests and pauses
 
     private mutating func ask(
-        _ request: OutboxRequest,
+        _ request: DeliveryTask,
         as phase: Phase,
         _ context: inout DeliveryContext
     ) {

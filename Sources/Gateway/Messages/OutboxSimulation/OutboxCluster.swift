@@ -17,7 +17,7 @@ struct OutboxCluster {
     /// What the sender has in memory.
     private struct Process {
         var delivery: OutboxDelivery
-        var requests: [String: OutboxRequest] = [:]
+        var requests: [String: DeliveryTask] = [:]
         /// The calls in progress, with the highest number that was sent to their recipient before.
         var calls: [UInt64: (call: OutboxCall, sentBefore: UInt64)] = [:]
         /// The highest number that was sent to each recipient.
@@ -211,8 +211,7 @@ struct OutboxCluster {
         checker.note(call.messages.map(\.serial), interrupted: false)
     }
 
-    private mutating func answer(_ request: OutboxRequest, for name: String) -> OutboxRequest.Answer
-    {
+    private mutating func answer(_ request: DeliveryTask, for name: String) -> DeliveryTask.Answer {
         let index = index(of: name)
         if case .sendAlone(let message) = request {
             let arrives = recipients[index].isRunning && !happens(lossPercent)

@@ -43,8 +43,8 @@ struct SenderDisk {
     }
 
     /// Carries out a request, other than `sendAlone`.
-    mutating func answer(_ request: OutboxRequest, for name: String, at now: Instant)
-        -> OutboxRequest.Answer
+    mutating func answer(_ request: DeliveryTask, for name: String, at now: Instant)
+        -> DeliveryTask.Answer
     {
         switch request {
         case .read(let previous, let limit, var room):

@@ -13,7 +13,7 @@ package struct Balancer: Sendable {
     /// Draws that may meet an ejected instance before all instances are looked at.
     private static let draws: Int = 3
 
-    private var records = RecordTable()
+    private var records = InstanceSlots()
     private var random: SplitMix64
 
     package init(seed: UInt64) { random = SplitMix64(seed: seed) }
@@ -167,7 +167,7 @@ package struct Balancer: Sendable {
 /// Keeps the record of each instance in a slot, which the keys that it hands out know.
 ///
 /// Only a key without its slot, such as that of a retry, is searched by name.
-private struct RecordTable: Sendable {
+private struct InstanceSlots: Sendable {
     private var slots: [InstanceKey: Int] = [:]
     /// `record` is `nil` for an instance that has had no request of late.
     private var entries: [(digest: Int?, record: InstanceRecord?)] = []

@@ -35,17 +35,17 @@ struct FieldName: Hashable, Sendable {
     }
 
     private(set) var token: FieldToken = .other
-    private(set) var roles: FieldRoles = .none
+    private(set) var roles: FieldCategories = .none
 
-    private static let prefixes: [(text: StaticString, roles: FieldRoles)] =
-        FieldRoles.names.flatMap { roles, names in names.filter(isPrefix).map { ($0, roles) } }
+    private static let prefixes: [(text: StaticString, roles: FieldCategories)] =
+        FieldCategories.names.flatMap { roles, names in names.filter(isPrefix).map { ($0, roles) } }
 
     /// A hash table with linear probing; an empty text marks a free slot.
     ///
     /// The tables are inline, because each use of a shared array counts a reference atomically.
     private static let table: InlineArray<256, Listed> = {
         var table = InlineArray<256, Listed>(repeating: Listed())
-        func add(_ text: StaticString, _ token: FieldToken, _ roles: FieldRoles) {
+        func add(_ text: StaticString, _ token: FieldToken, _ roles: FieldCategories) {
             text.withBytes { bytes in
                 let key = Key(bytes, bytes.indices)
                 var next: UInt8 = key.slot
@@ -57,7 +57,7 @@ struct FieldName: Hashable, Sendable {
             }
         }
         for token in FieldToken.allCases.dropFirst() { add(token.name, token, .none) }
-        for (roles, names) in FieldRoles.names {
+        for (roles, names) in FieldCategories.names {
             for text in names where !isPrefix(text) { add(text, .other, roles) }
         }
         return table
@@ -148,7 +148,7 @@ struct FieldName: Hashable, Sendable {
         text.withBytes { $0[$0.count - 1] == UInt8(ascii: "-") }
     }
 
-    private static func rolesOfPrefix(_ name: borrowing Span<UInt8>) -> FieldRoles {
+    private static func rolesOfPrefix(_ name: borrowing Span<UInt8>) -> FieldCategories {
         for (text, roles) in prefixes where name.count >= text.utf8CodeUnitCount {
             if name.holdsIgnoringCase(text, at: 0..<text.utf8CodeUnitCount) { return roles }
         }

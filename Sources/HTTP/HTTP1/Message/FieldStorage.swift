@@ -19,7 +19,7 @@ package struct HeaderFields: Sendable {
         private var nameCount: UInt32
         private var valueStart: UInt32
         private var valueCount: UInt32
-        let roles: FieldRoles
+        let roles: FieldCategories
         let token: FieldToken
         /// Whether the value is known to have no control character but the tab.
         let isClean: Bool
@@ -88,12 +88,12 @@ package struct HeaderFields: Sendable {
         fileprivate(set) var byteCount: Int = 0
         fileprivate var entryStart: Int = 0
         /// The roles of all entries together.
-        fileprivate(set) var roles: FieldRoles = .none
+        fileprivate(set) var roles: FieldCategories = .none
 
         fileprivate var entryEnd: Int { entryStart &+ count &* entryBytes }
 
         @inline(__always)
-        fileprivate mutating func add(_ token: FieldToken, _ further: FieldRoles) {
+        fileprivate mutating func add(_ token: FieldToken, _ further: FieldCategories) {
             count &+= 1
             repeatedTokens |= tokens & token.bit
             tokens |= token.bit
@@ -162,9 +162,10 @@ package struct HeaderFields: Sendable {
         ///
         /// Few are left out, so it copies the runs between these. `sum` is that of all.
         @inline(__always)
-        mutating func adopt(_ bytes: borrowing Span<UInt8>, _ sum: Summary, except: FieldRoles) {
+        mutating func adopt(_ bytes: borrowing Span<UInt8>, _ sum: Summary, except: FieldCategories)
+        {
             var (start, offset): (Int, Int) = (0, 0)
-            var (roles, dropped): (FieldRoles, UInt64) = (.none, 0)
+            var (roles, dropped): (FieldCategories, UInt64) = (.none, 0)
             entries.rewind()
             while offset <= bytes.count &- entryBytes {
                 let entry: Entry = bytes.load(Entry.self, at: offset)
@@ -185,7 +186,7 @@ package struct HeaderFields: Sendable {
 
         /// Closes the gaps of the entries that have one of the roles.
         @inline(__always)
-        mutating func removeEntries(with roles: FieldRoles) {
+        mutating func removeEntries(with roles: FieldCategories) {
             let former: ShortText = entries
             former.withBytes { adopt($0.extracting(first: former.length), summary, except: roles) }
         }
@@ -245,7 +246,7 @@ package struct HeaderFields: Sendable {
     /// Becomes a copy of `other` without the fields that have one of the roles, and with `room`.
     mutating func copy(
         _ other: HeaderFields,
-        except unwanted: FieldRoles,
+        except unwanted: FieldCategories,
         room: (bytes: Int, fields: Int)
     ) {
         let sum: Summary = other.summary

@@ -197,7 +197,7 @@ package struct Head: Sendable {
     package var hasBody: Bool { length != .none }
 
     /// Leaves out the fields that have one of the roles.
-    package mutating func drop(_ roles: FieldRoles) { fields.drop(roles) }
+    package mutating func drop(_ roles: FieldCategories) { fields.drop(roles) }
 
     package mutating func add(_ token: FieldToken, _ value: String) { fields.append(token, value) }
 

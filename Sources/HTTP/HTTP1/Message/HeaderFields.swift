@@ -6,7 +6,7 @@ import TextForms
 extension HeaderFields {
     package var count: Int { summary.count }
     package var isEmpty: Bool { count == 0 }
-    var roles: FieldRoles { summary.roles }
+    var roles: FieldCategories { summary.roles }
 
     /// The value of the first field called `name`, in which invalid UTF-8 becomes U+FFFD.
     package subscript(_ name: String) -> String? {
@@ -93,14 +93,14 @@ extension HeaderFields {
     }
 
     /// The fields that have none of the roles.
-    package func without(_ unwanted: FieldRoles) -> HeaderFields {
+    package func without(_ unwanted: FieldCategories) -> HeaderFields {
         var kept: HeaderFields = self
         kept.drop(unwanted)
         return kept
     }
 
     /// Removes the fields that have one of the roles; without such a field, nothing is copied.
-    package mutating func drop(_ unwanted: FieldRoles) {
+    package mutating func drop(_ unwanted: FieldCategories) {
         if roles.meets(unwanted) { edit(bytes: 0, fields: 0) { $0.removeEntries(with: unwanted) } }
     }
 

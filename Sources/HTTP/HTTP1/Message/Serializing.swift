@@ -32,7 +32,7 @@ extension ShortText {
     /// Puts each field after a line end, except those with one of the roles or an invalid name.
     ///
     /// Fields that have come as consecutive lines take one copy.
-    mutating func put(_ fields: borrowing HeaderFields, except dropped: FieldRoles) {
+    mutating func put(_ fields: borrowing HeaderFields, except dropped: FieldCategories) {
         var (start, end): (Int, Int) = (0, 0)
         fields.forEachEntry { entry, bytes in
             guard !entry.roles.meets(dropped | .invalid) else { return }
@@ -92,7 +92,7 @@ extension HeaderFields {
     /// Lends the fields that HTTP/2 allows, without white space around their values.
     ///
     /// Their bytes stay where they are for as long as these fields exist.
-    package func forEachFieldOfHTTP2(except dropped: FieldRoles = .none, _ read: FieldReader) {
+    package func forEachFieldOfHTTP2(except dropped: FieldCategories = .none, _ read: FieldReader) {
         forEachEntry { entry, bytes in
             guard entry.isClean, !entry.roles.meets(dropped | .invalid | .ofConnection) else {
                 return

@@ -21,9 +21,9 @@ package struct JobSteering: QueueControl {
         self.action = action
     }
 
-    package mutating func nextRound(among members: [String], at now: Instant) -> ControlRound? {
+    package mutating func nextRound(among members: [String], at now: Instant) -> RoundOfCalls? {
         guard !open.isEmpty, now < end ?? .distantFuture else { return nil }
-        var round = ControlRound(action(open), for: members)
+        var round = RoundOfCalls(action(open), for: members)
         if end == nil { end = now + QueueBudget.search } else { round.pause = Self.pause }
         return round
     }

@@ -15,12 +15,12 @@ package protocol QueueControl: Sendable {
     /// `nil` when the control has ended.
     ///
     /// - `members`: those that can be asked now.
-    mutating func nextRound(among members: [String], at now: Instant) -> ControlRound?
+    mutating func nextRound(among members: [String], at now: Instant) -> RoundOfCalls?
     mutating func take(_ answers: HolderAnswers)
 }
 
 /// The calls that a control makes together.
-package struct ControlRound: Sendable {
+package struct RoundOfCalls: Sendable {
     package let actions: [String: QueueRequest.Action]
     /// The time to wait before them.
     package var pause: Duration = .zero

@@ -35,11 +35,11 @@ package struct QueuePurge: QueueControl {
         end = now + Self.workTime
     }
 
-    package mutating func nextRound(among members: [String], at now: Instant) -> ControlRound? {
+    package mutating func nextRound(among members: [String], at now: Instant) -> RoundOfCalls? {
         let new: [String] = members.filter { !asked.contains($0) }
         guard new.isEmpty else {
             asked.formUnion(new)
-            return ControlRound(.cutoff(age: now - moment), for: new)
+            return RoundOfCalls(.cutoff(age: now - moment), for: new)
         }
         hasMore = now >= end && steps.values.contains { $0.after != nil }
         if steps.isEmpty, needsPass {
@@ -47,7 +47,7 @@ package struct QueuePurge: QueueControl {
             needsPass = passes == 0
             passes += 1
         }
-        return steps.isEmpty || hasMore ? nil : ControlRound(steps.mapValues { .purge($0) })
+        return steps.isEmpty || hasMore ? nil : RoundOfCalls(steps.mapValues { .purge($0) })
     }
 
     package mutating func take(_ answers: HolderAnswers) {

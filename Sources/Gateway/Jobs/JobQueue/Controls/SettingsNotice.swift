@@ -22,11 +22,11 @@ package struct SettingsNotice: QueueControl {
     /// The holders that other members know, and this node does not.
     package var unreached: Set<String> { named.subtracting(asked) }
 
-    package mutating func nextRound(among members: [String], at now: Instant) -> ControlRound? {
+    package mutating func nextRound(among members: [String], at now: Instant) -> RoundOfCalls? {
         let new: [String] = members.filter { !asked.contains($0) }
         guard !new.isEmpty || !unreached.isEmpty && now < end else { return nil }
         asked.formUnion(new)
-        var round = ControlRound(.learn(settings), for: new)
+        var round = RoundOfCalls(.learn(settings), for: new)
         if new.isEmpty { round.pause = Self.pause }
         return round
     }

@@ -55,7 +55,7 @@ final class OutboxDriver: Sendable {
 
     /// Starts the deliveries to members that are alive again.
     ///
-    /// The exchange asks the roster under the same lock, so no return is missed.
+    /// The delivery asks the roster under the same lock, so no return is missed.
     func membersChanged() {
         guard state.withLock({ !$0.delivery.absent.isEmpty }) else { return }
         tasks.membersChanged { [self] in
@@ -140,8 +140,8 @@ final class OutboxDriver: Sendable {
         }
     }
 
-    private func answer(_ request: OutboxRequest, for name: String) async {
-        let answer: OutboxRequest.Answer
+    private func answer(_ request: DeliveryTask, for name: String) async {
+        let answer: DeliveryTask.Answer
         do throws(JournalError) {
             answer = try await perform(request, for: name)
         } catch {
@@ -150,8 +150,8 @@ final class OutboxDriver: Sendable {
         run { $0.delivery.receive(answer, for: name) }
     }
 
-    private func perform(_ request: OutboxRequest, for name: String) async throws(JournalError)
-        -> OutboxRequest.Answer
+    private func perform(_ request: DeliveryTask, for name: String) async throws(JournalError)
+        -> DeliveryTask.Answer
     {
         switch request {
         case .read(let number, let limit, let bytes):
@@ -190,7 +190,7 @@ final class OutboxDriver: Sendable {
         }
     }
 
-    private func complete(_ messages: [OutboxMessage], _ completion: OutboxRequest.Completion)
+    private func complete(_ messages: [OutboxMessage], _ completion: DeliveryTask.Completion)
         async throws(JournalError)
     {
         let status: OutboxStatus = completion == .sent ? .sent : .delivered
@@ -202,7 +202,7 @@ final class OutboxDriver: Sendable {
         access.node.countDurable(sent: messages.count, bytes: bytes)
     }
 
-    private func sendAlone(_ message: OutboxMessage) async -> OutboxRequest.Completion? {
+    private func sendAlone(_ message: OutboxMessage) async -> DeliveryTask.Completion? {
         var outgoing = MessageRequest(to: .named([message.recipient]), payload: message.payload)
         outgoing.confirm = .delivered
         outgoing.isOrdered = true

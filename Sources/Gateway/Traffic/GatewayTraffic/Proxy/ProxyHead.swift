@@ -23,7 +23,7 @@ struct ProxyHead: Sendable {
     /// Returns the head for the member; throws if the request must not be proxied.
     ///
     /// `hidesToken` removes `Authorization`, which then holds a token for this node.
-    func pass(_ request: Request, at target: ApplicationTarget, hidesToken: Bool) throws(Problem)
+    func pass(_ request: Request, at target: ProxiedPath, hidesToken: Bool) throws(Problem)
         -> Head
     {
         guard !hasPassed(request.fields) else { throw .proxyLoop }
@@ -78,7 +78,7 @@ struct ProxyHead: Sendable {
     }
 
     /// Changes the head of a response for the client.
-    func translate(_ fields: inout HeaderFields, ofResponseTo target: ApplicationTarget) {
+    func translate(_ fields: inout HeaderFields, ofResponseTo target: ProxiedPath) {
         target.address.translate(&fields, of: target.path)
         // It would send clients of the whole node to another server (RFC 7838).
         fields.remove("Alt-Svc")

@@ -119,7 +119,7 @@ struct ProxyRoute: Sendable {
     }
 
     private func entrance(_ request: Request, below segments: Int) -> Entrance {
-        let target = ApplicationTarget(request, below: segments)
+        let target = ProxiedPath(request, below: segments)
         return .api(ProxyView(heads: heads, target: target, hidesToken: takesTokens()))
     }
 
@@ -149,8 +149,14 @@ struct ProxyRoute: Sendable {
 /// Shows an application to one request of the API, whose client may know the members.
 final class ProxyView: Sendable {
     private let heads: ProxyHead
-    private let target: ApplicationTarget
+    private let target: ProxiedPath
     private let hidesToken: Bool
+
+    init(heads: ProxyHead, target: ProxiedPath, hidesToken: Bool) {
+        self.heads = heads
+        self.target = target
+        self.hidesToken = hidesToken
+    }
 
     func pass(_ request: Request) throws(Problem) -> Head {
         try heads.pass(request, at: target, hidesToken: hidesToken)

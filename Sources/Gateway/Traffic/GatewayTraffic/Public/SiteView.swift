@@ -21,7 +21,7 @@ final class SiteView: Sendable {
     /// How many public listeners a request may pass; one site may hand a request to another.
     private static let passes: Int = 4
     /// Fields of a response that can name members, or ports of the application.
-    static var hidden: FieldRoles { .ofNodes | .revealing }
+    static var hidden: FieldCategories { .ofNodes | .revealing }
 
     let policy: SitePolicy
     /// Whether the visitors use TLS, with this node or with a trusted proxy.

@@ -11,7 +11,7 @@
 ///
 /// Not an `OptionSet`, whose literals take thousands of instructions in another target.
 @usableFromInline
-package struct FieldRoles: BitwiseCopyable, Hashable, Sendable {
+package struct FieldCategories: BitwiseCopyable, Hashable, Sendable {
     @usableFromInline let bits: UInt32
 
     @inlinable init(_ bits: UInt32) { self.bits = bits }
@@ -65,7 +65,7 @@ package struct FieldRoles: BitwiseCopyable, Hashable, Sendable {
     @inlinable package func meets(_ other: Self) -> Bool { bits & other.bits != 0 }
 
     /// All names with a role; one that ends with a hyphen stands for all that begin with it.
-    static var names: [(FieldRoles, [StaticString])] {
+    static var names: [(FieldCategories, [StaticString])] {
         let ofNextHop: Self = .hopByHop | .ofConnection
         return [
             (.framing | ofNextHop | .ofHeads, ["connection"]),
@@ -114,7 +114,7 @@ package struct FieldRoles: BitwiseCopyable, Hashable, Sendable {
     ]
 
     /// The roles of an alias of a name that has these.
-    var ofAlias: FieldRoles {
+    var ofAlias: FieldCategories {
         var roles = Self(bits & (Self.ofPaths | .ofNodes | .revealing | .ofHeads).bits) | .alias
         // A proxy writes these with hyphens, so an alias comes from its client.
         if meets(.ofProxies | .ofTransport) { roles |= .forged }

@@ -6,7 +6,7 @@ import Reactor
 import TextForms
 
 /// What a request to `/proxy/{member}/{path}` asks for.
-struct ApplicationTarget: Equatable, Sendable {
+struct ProxiedPath: Equatable, Sendable {
     /// Where the client sees the application.
     let address: PublicAddress
     /// The percent-encoded path that the application is asked for.

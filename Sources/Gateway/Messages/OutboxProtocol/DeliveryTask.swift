@@ -3,7 +3,7 @@
 /// What an `OutboxDelivery` asks of its node about one recipient's messages.
 ///
 /// All but `sendAlone` are operations of the journal.
-package enum OutboxRequest: Equatable, Sendable {
+package enum DeliveryTask: Equatable, Sendable {
     /// Reads the messages above a number that may be sent now; the answer is `messages`.
     case read(after: UInt64, limit: Int, payloadBytes: Int)
     /// Finds out when the oldest message may be sent; the answer is `nextAttempt`.
@@ -94,7 +94,7 @@ package struct OutboxMessage: Equatable, Sendable {
     package var attempts: Int
     package var topic: String?
     package var payload: [UInt8]
-    /// Whether it has failed its checksum; the exchange gets no such message.
+    /// Whether it has failed its checksum; the delivery gets no such message.
     package var isDamaged: Bool = false
 
     package init(
