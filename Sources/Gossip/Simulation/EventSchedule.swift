@@ -59,7 +59,7 @@ enum Event {
     case delivery(IncomingTraffic, to: Int)
     /// The node checks whether to dial its join list.
     case rejoin(Int, life: Int)
-    /// A slow node's window opens or closes.
+    /// A slow node begins or ends a period in which it handles nothing.
     case window(Int, slowness: Int)
     /// A node's turn on the shared processor ends.
     case processorFree

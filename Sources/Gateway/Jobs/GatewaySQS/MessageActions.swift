@@ -19,7 +19,7 @@ struct MessageActions: Sendable {
     let client: QueueClient
     let queue: String
 
-    /// - `key`: the same in each repetition by an SDK.
+    /// - `key`: the SDK's id of the request, which its retries repeat; so they add no job twice.
     func send(_ entries: SQSRequest.Entries<SQSMessage>, key: String?) -> Handling {
         .sqs(within: Deadline.holder(after: QueueBudget.copyLimit).time) {
             let jobs: [NewJob] = entries.items.map(\.job)

@@ -264,7 +264,9 @@ struct RecipientDelivery: Sendable {
         let identity = context.identity
         // A message from before a restart may have been sent then.
         let isOwn = OutboxIdentity.isSameOpening(offer.messages[0].identity, identity)
-        // A recipient that is ahead of all attempts has mistaken the messages of those too.
+        // Normally a message that was tried before may really have arrived. But if the recipient
+        // knows a higher number than any that was tried, that came from another copy of the
+        // journal, so it has dropped the earlier attempts as repetitions too.
         let trusted = reply.highest > offer.triedBefore ? renewed : offer.triedBefore
         func isMistaken(_ message: OutboxMessage) -> Bool {
             isOwn && message.number > trusted && message.number <= reply.highest

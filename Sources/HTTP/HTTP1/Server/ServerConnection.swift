@@ -245,8 +245,8 @@ package struct ServerConnection: ~Copyable, Sendable {
 
     mutating func endResponse(keepsAlive: Bool, at now: Instant) -> ServerEffect {
         guard keepsAlive, reading.isEmpty || maySkipRest else {
-            // Only a client that asked for the close, and whose bytes are all read, is known to
-            // send nothing more.
+            // Closing while bytes still arrive would reset the connection, and could destroy the
+            // response. So linger, unless the client has asked for the close and all is read.
             let maySend = exchange.keepsAlive || exchange.isFault || !reading.isEmpty
             close(lingers: maySend || consumed < input.count, at: now)
             return .wait

@@ -2,7 +2,7 @@
 
 import Determinism
 
-/// How a member writes jobs and calls.
+/// A version of the byte format of jobs and calls; each member gets the newest that it can read.
 package enum JobForm: Comparable, CaseIterable, Sendable {
     /// That of 0.5.0, without checksums, attributes, histories and settings.
     case first

@@ -161,8 +161,8 @@ struct Replica: Sendable {
         }
         if entry.contents != nil { record.isDamaged = false }
         let isNewer = record.job.supersedes(job)
-        // A call from or to an earlier run may be about a disk that is gone, so the job is offered
-        // back. Otherwise a wiped member could keep a copy that the primary has forgotten.
+        // If either side has restarted since the call was made, the caller may have lost its disk.
+        // Its copy then counts as behind, so that this member sends it the job again.
         let isRecent = members.members[member]?.run == call.run && call.calleeRun == run
         note(
             isRecent && !isNewer ? .current : .behind,

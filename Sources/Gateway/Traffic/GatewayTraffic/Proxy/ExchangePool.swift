@@ -91,7 +91,8 @@ final class TrafficLoops: Sendable {
         }
     }
 
-    /// Interrupts each attempt without a response for which there is a `failure`.
+    /// Asks `failure` about each attempt that has no response yet, and interrupts it unless that
+    /// returns `nil`.
     func interrupt(
         isCertain: Bool,
         after failure: @escaping @Sendable (ServiceRoute.Attempt) -> AttemptFailure?
