@@ -10,7 +10,7 @@ from stack.actions import WEBS, all_of, forwards_of, hold, without_power
 from stack.checker import TRUTH_SECONDS, Harm, Outage
 from stack.guide import DATABASE, MONITOR, commands
 from stack.hosts import Host, expect
-from stack.trial import HEALING_SECONDS, Trial
+from stack.trial import Trial
 
 # The orders that wait, at least, when a disk is destroyed.
 BACKLOG = 10
@@ -90,7 +90,7 @@ def wipe_after_each_well(trial: Trial, host: Host) -> None:
             if not trial.becomes_well(witness, 3 * TRUTH_SECONDS):
                 while away:
                     restore(*away.pop())
-                if not trial.becomes_well(witness, HEALING_SECONDS):
+                if not trial.heals(witness):
                     raise Broken(f"all does not get well: {trial.stack.get(witness, '/status')}")
                 # The operator's balancer needs a moment more.
                 expect("the balancer", trial.visitors.are_all_ready)

@@ -7,10 +7,10 @@ import math
 import random
 import threading
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from lab.waiting import Broken
+from lab.waiting import Broken, until
 from stack.checker import (
     JOB_SECONDS,
     VISITOR_SECONDS,
@@ -34,8 +34,9 @@ from stack.pulses import Pulses
 from stack.truth import Truth
 from stack.visitors import Entrance, Visitors
 
+HEALING_SECONDS = 180
 # After a node's second freeze, the finding `self-impaired` lasts for up to four minutes.
-HEALING_SECONDS = 270
+IMPAIRED_SECONDS = 90
 # The longest `for` of the alert rules, and the time until Prometheus has seen the last action.
 PENDING_SECONDS, SCRAPE_SECONDS = 1_800, 30
 SHOWN_VIOLATIONS = 8
@@ -51,6 +52,13 @@ def refuse(violations: Iterable[str]) -> None:
 def problems(report: Any) -> list[str]:
     return [f"{one['code']}: {one['summary']}" for one in report["findings"]
             if one["severity"] != "note"]
+
+
+def heals(is_well: Callable[[], object], findings: Callable[[], list[str]]) -> bool:
+    """Whether all gets well in time; only `self-impaired` may take longer."""
+    return until(HEALING_SECONDS, is_well) or (
+        any(one.startswith("self-impaired:") for one in findings())
+        and until(IMPAIRED_SECONDS, is_well))
 
 
 class Trial:
@@ -119,22 +127,21 @@ class Trial:
     def expect_health(self) -> None:
         expect("both shops", self.is_whole)
         now, examinations = time.monotonic(), self.seen.examinations
-        try:
-            expect("the doctor to be well", lambda: any(
-                one.is_well and one.begin > now for one in examinations[-1:]), HEALING_SECONDS)
-        except Broken as error:
-            raise Broken(f"{error}: {examinations[-1:]}") from None
+        if not heals(lambda: any(one.is_well and one.begin > now for one in examinations[-1:]),
+                     lambda: [finding for one in examinations[-1:] for finding in one.findings]):
+            raise Broken(f"the doctor does not get well: {examinations[-1:]}")
         for host in self.stack.hosts.values():
-            if host.runs("pingd.service") and not self.becomes_well(host, HEALING_SECONDS):
+            if host.runs("pingd.service") and not self.heals(host):
                 raise Broken(f"{host.name} does not get well: {self.stack.get(host, '/status')}")
         for outage in self.seen.outages:
             outage.healed = min(outage.healed, time.monotonic())
 
+    def heals(self, host: Host) -> bool:
+        return heals(lambda: self.stack.get(host, "/status").get("ok"),
+                     lambda: problems(self.stack.get(host, "/status") or {"findings": []}))
+
     def becomes_well(self, host: Host, seconds: float) -> bool:
-        with contextlib.suppress(Broken):
-            expect("all to be well", lambda: self.stack.get(host, "/status").get("ok"), seconds)
-            return True
-        return False
+        return until(seconds, lambda: self.stack.get(host, "/status").get("ok"))
 
     def judge(self) -> None:
         now = time.monotonic()
