@@ -20,6 +20,7 @@ LATE_SHARE = 0.25
 BY_CHANCE = re.compile("|".join([
     "EventMemberFailed", "Refuting a", "fallback ping", "Was able to connect to", "Push/Pull with",
     "connection refused", "No installed keys could decrypt", "yamux", "ping for unexpected node",
+    # Consul logs each command on keys that is repeated; one that fails for good is a fault.
     "operator/keyring",
 ]))
 # So many such lines of one kind may come on top of twice the control's.
