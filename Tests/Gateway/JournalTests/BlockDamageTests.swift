@@ -187,6 +187,42 @@ import Testing
             }
     }
 
+    /// `checkedBytes` of 0 stands for a large journal, whose indexes are not compared at the start.
+    @Test(arguments: [0, JournalLimits().checkedBytes])
+    func `a block that replaces its neighbour hides no job in silence`(checkedBytes: Int)
+        async throws
+    {
+        var limits = JournalLimits()
+        limits.checkedBytes = checkedBytes
+        let folder = try Folder()
+        try await folder.once(limits) { journal in
+            try await JobStore(journal).change { rows throws(JobRows.Failure) in
+                for number in 1...60 {
+                    let id = Job.ID(number) << 64
+                    let job = Job(
+                        id,
+                        in: "q",
+                        JobOptions(),
+                        by: "one",
+                        replicas: ["one"],
+                        at: .origin
+                    )
+                    try rows.save(JobRecord(job), contents: [JobContent(Self.bytes(0, 300))])
+                }
+            }
+        }
+        let file = try Data(contentsOf: URL(filePath: folder.database))
+        var counts: Set<Int> = []
+        for start in stride(from: 0, to: file.count - Self.blockBytes, by: Self.blockBytes) {
+            let next = start + Self.blockBytes
+            var damaged = file
+            damaged[start..<next] = file[next..<next + Self.blockBytes]
+            let readings = try await Self.read(damaged, in: folder, limits)
+            counts.insert(readings.keys.count { $0.hasPrefix("job ") })
+        }
+        #expect(counts == [0, 60], "the journal has all jobs, or is refused")
+    }
+
     @Test(arguments: [UInt64(1)])
     func `no reader or worker gets a wrong byte of a journal with a zeroed or misplaced block`(
         seed: UInt64

@@ -33,6 +33,22 @@ struct JobMemory: Sendable {
 
     init(lastPayload: Int64) { self.lastPayload = lastPayload }
 
+    /// Reads every row once.
+    init(counting connection: Connection) throws(StorageFailure) {
+        let last = try connection.row("SELECT ifnull(max(number), 0) FROM job_payload")
+        lastPayload = try last?.integer(0) ?? 0
+        var previous: Job.ID?
+        try connection.scan(JobRow.select + "ORDER BY id") { values throws(StorageFailure) in
+            let row = try JobRow(values)
+            // A misplaced block has rows with good checksums, and hides those that were there.
+            if let former = exchange(&previous, with: row.ids.end), former >= row.ids.end {
+                throw .malformed("the rows of the table job are out of order")
+            }
+            tally.replace(nil, by: row.entry)
+            return true
+        }
+    }
+
     func recent(_ id: Job.ID) -> JobRow? {
         latest?.ids.contains(id) == true ? latest : newer[id] ?? older[id] ?? unwritten[id]
     }

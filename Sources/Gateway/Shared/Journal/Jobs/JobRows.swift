@@ -26,19 +26,10 @@ package struct JobRows: JobTable {
     init(_ connection: Connection, memory: consuming JobMemory?) throws(StorageFailure) {
         self.connection = connection
         earlierChanges = connection.totalChanges
-        if let known = memory.take() {
-            payloads = JobPayloads(connection, lastNumber: known.lastPayload)
-            self.memory = known
-            return
-        }
-        let last = try connection.row("SELECT ifnull(max(number), 0) FROM job_payload")
-        var counted = JobMemory(lastPayload: try last?.integer(0) ?? 0)
-        try connection.scan(JobRow.select) { row throws(StorageFailure) in
-            counted.tally.replace(nil, by: try JobRow(row).entry)
-            return true
-        }
-        payloads = JobPayloads(connection, lastNumber: counted.lastPayload)
-        self.memory = counted
+        let known: JobMemory =
+            if let kept = memory.take() { kept } else { try JobMemory(counting: connection) }
+        payloads = JobPayloads(connection, lastNumber: known.lastPayload)
+        self.memory = known
     }
 
     package var tally: JobTally {

@@ -209,17 +209,22 @@ struct JournalFile: ~Copyable {
     /// Checks the structure of the pages, not the content of rows.
     ///
     /// In a large file it leaves out the messages, or a backlog would delay the start by as long as
-    /// the disk takes to read it. Damage there is found when the page is read.
+    /// the disk takes to read it. Damage there is found when the page is read. In a small file it
+    /// also compares the indexes with their tables, which takes seven times as long.
     private static func check(_ connection: Connection, _ limits: JournalLimits)
         throws(StorageFailure)
     {
+        let bytes: Int = try (connection.row("PRAGMA page_count")?.count(0) ?? 0) * 4_096
+        let check: String = bytes <= limits.checkedBytes / 16 ? "integrity_check" : "quick_check"
         var subjects = ["1"]
-        if try connection.row("PRAGMA page_count")?.count(0) ?? 0 > limits.checkedBytes / 4_096 {
+        if bytes > limits.checkedBytes {
             subjects = ["state", "stream", "consumer", "lease", "member", "number"]
         }
         for subject in subjects {
-            let result = try connection.row("PRAGMA quick_check(\(subject))")?.text(0) ?? "ok"
-            guard result == "ok" else { throw .malformed(result) }
+            let result = try connection.row("PRAGMA \(check)(\(subject))")?.text(0) ?? "ok"
+            guard result == "ok" else {
+                throw .malformed(String(result.split(separator: "\n").last ?? ""))
+            }
         }
     }
 
