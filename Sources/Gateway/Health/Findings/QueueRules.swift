@@ -53,8 +53,8 @@ struct QueueRules {
                     "The disk of \(node.name) has damaged "
                         + "\(counted(node.damagedJobs, "job", "jobs")).",
                     advice:
-                        "Check that disk and the host's memory; the log names the jobs. They "
-                        + "are repaired from their other copies."
+                        "Check that disk and the host's memory; the log names the jobs. Those "
+                        + "that have another copy are repaired from it."
                 )
             )
         }

@@ -203,7 +203,8 @@ struct StorageRules {
                 .deadLetters,
                 of: node.name,
                 "\(node.name) has \(Self.text(stored.deadLetters, "dead letter")): messages that a "
-                    + "consumer never acknowledged.",
+                    + "consumer never acknowledged"
+                    + (stored.damaged > 0 ? ", or that are damaged." : "."),
                 advice: "On \(node.name), read them and their consumer's name with pingctl "
                     + "consumers dead. Then give them back with pingctl consumers retry NAME, or "
                     + "delete them with pingctl consumers discard --consumer NAME."

@@ -39,7 +39,7 @@ final class HolderReporter: Sendable {
         case .damage(let id, let queue):
             guard state.withLock({ $0.damage.note(at: MonotonicClock.now) }) else { return }
             logger.warning(
-                "a job is damaged on this disk, and is fetched from its other holder",
+                "a job is damaged on this disk, and is fetched from another holder if one has it",
                 metadata: ["queue": "\(queue)", "id": "\(id.jobText)"]
             )
         case .diskIsFull: break

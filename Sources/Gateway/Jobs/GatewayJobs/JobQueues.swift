@@ -275,7 +275,7 @@ package final class JobQueues: NodeFeature {
         guard held?.jobs != 0, !isDrained else { return }
         if isLeaving.load(ordering: .acquiring) {
             logger.error(
-                "the node leaves with jobs that no other holder has",
+                "the node leaves with jobs that no present holder has",
                 metadata: [
                     "count": "\(held.map { "\($0.withoutOtherHolder)" } ?? "not known")",
                     "advice": "keep its --data-dir, and start it again to hand them over",
