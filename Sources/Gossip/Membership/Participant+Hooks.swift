@@ -79,8 +79,9 @@ package struct ParticipantHooks: Sendable {
     package var ackPayload: (@Sendable () -> [UInt8])?
     /// Says whether a member has lanes, so that its crash can be seen; without the hook all have.
     package var hasLanes: (@Sendable (Member) -> Bool)?
-    /// Says whether a member that leaves is expected back, as after a restart. Without this hook,
-    /// every leave is for good.
+    /// Says whether a member that leaves is expected back, as after a restart.
+    ///
+    /// Without this hook, every leave is for good.
     package var hasStopped: (@Sendable (Member) -> Bool)?
 
     package init() {}

@@ -29,7 +29,7 @@ package final class Waiter<Value: Sendable>: Sendable {
         return true
     }
 
-    /// Returns the value; `nil` if the task is cancelled first. Call it once.
+    /// Returns the value, or `nil` if the task is cancelled first; call it once.
     package func wait(isolation: isolated (any Actor)? = #isolation) async -> Value? {
         await withTaskCancellationHandler {
             await withCheckedContinuation { task in

@@ -13,8 +13,8 @@ extension Head {
         fields[.pingdTimeout].flatMap { Int($0) }.flatMap { $0 > 0 ? .milliseconds($0) : nil }
     }
 
-    /// Names the client's connection. A login such as NTLM takes several requests, which must all
-    /// use the same connection to the application.
+    /// Names the client's connection, since all requests of a login such as NTLM must use the same
+    /// connection to the application.
     package var loginOwner: String? { fields[.pingdLogin] }
 
     /// Whether the method is a token other than CONNECT, and the target visible ASCII.
