@@ -288,7 +288,7 @@ package final class JobQueues: NodeFeature {
 
 /// Tells from a node's holdings whether its jobs still move to other holders.
 ///
-/// Only a new low counts, so that a member that comes and goes cannot keep a handover alive.
+/// Progress is a call whose contents were stored, or fewer jobs here than ever before.
 private struct HandoverProgress {
     /// How long a handover may make no progress; a call that copies jobs is given up in half that.
     private static let stallTimeout: Duration = QueueBudget.call * 2

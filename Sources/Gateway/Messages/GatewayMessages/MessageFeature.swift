@@ -110,7 +110,7 @@ package final class MessageFeature: NodeFeature {
     /// Takes the query of a member of a Serf cluster, on the gossip thread.
     package func take(_ query: GossipQuery) { responder.take(query) }
 
-    /// Gives `nil` if the journal fails, or if there is none.
+    /// `completion` gets `nil` if the node has no journal, or if the journal fails.
     package func findStuckConsumers(_ completion: @escaping @Sendable ([StuckConsumer]?) -> Void) {
         consumers?.findStuck(completion) ?? completion(nil)
     }
