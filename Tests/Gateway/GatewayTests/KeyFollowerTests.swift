@@ -82,7 +82,7 @@ import Testing
         #expect(!stalls.isRecent("a"))
     }
 
-    @Test(.longerWhenAsked)
+    @Test
     func `a message that follows its key leaves an owner that lives and confirms nothing`()
         async throws
     {

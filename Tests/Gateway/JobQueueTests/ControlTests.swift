@@ -24,7 +24,7 @@ import Testing
 
     @Test(.longerWhenAsked)
     func `after a plain success no ended or paused job starts, and no later job is deleted`() {
-        let seeds = [UInt64](1...(TestRun.isLong ? 200 : TestRun.isFull ? 24 : 4))
+        let seeds = TestRun.seeds(short: 4, full: 24, long: 200)
         let results = seeds.map(ControlScenario.run)
         for (seed, result) in zip(seeds, results) {
             #expect(result.violations == [] && result.plain > 0, "seed \(seed)")
@@ -33,7 +33,7 @@ import Testing
     }
 
     /// A pause just after a join that gossip has told nobody, beside a disk that hangs or is slow.
-    @Test(.longerWhenAsked, arguments: [21, 63])
+    @Test(arguments: [21, 63])
     func `a job that moves to a new holder does not outrun a pause`(seed: UInt64) {
         #expect(ControlScenario.run(seed: seed).violations == [])
     }

@@ -6,11 +6,11 @@ import Testing
 
 /// Simulated clusters with queues; `scripts/simulate jobs` runs many more seeds.
 @Suite(.scoped) struct ScenarioTests {
-    @Test(.longerWhenAsked, arguments: 1...(TestRun.isLong ? 200 : TestRun.isFull ? 24 : 3))
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 3, full: 24, long: 200))
     func `no job is lost with one disk, none is repeated without a fault, and all tables end empty`(
-        seed: Int
+        seed: UInt64
     ) {
-        let result = QueueScenario.run(seed: UInt64(seed))
+        let result = QueueScenario.run(seed: seed)
         #expect(result.violations == [] && result.jobs > 20)
     }
 

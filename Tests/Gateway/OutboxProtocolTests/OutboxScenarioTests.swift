@@ -11,7 +11,7 @@ import Testing
 
     @Test(.longerWhenAsked)
     func `each durable message arrives once and in order, and the outbox ends empty`() {
-        let seeds = Self.knownBad + (1...(TestRun.isLong ? 2_000 : TestRun.isFull ? 500 : 100))
+        let seeds = Self.knownBad + TestRun.seeds(short: 100, full: 500, long: 2_000)
         let results = seeds.map { OutboxScenario.run(seed: $0) }
         for (seed, result) in zip(seeds, results) {
             #expect(result.violations == [], "seed \(seed)")

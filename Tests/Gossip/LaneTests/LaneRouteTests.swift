@@ -142,9 +142,9 @@ import Wire
         `while links fail, a pair with a common neighbour gets each message once and in order`()
         throws
     {
-        let seeds = TestRun.isLong ? 1_000 : TestRun.isFull ? 150 : 40
+        let seeds = TestRun.seeds(short: 40, full: 150, long: 1_000)
         var detours = 0
-        for seed in 0..<UInt64(seeds) {
+        for seed in seeds {
             let mesh = LaneMesh(3 + Int(seed % 3), seed: seed)
             let sent = try disturb(mesh, seed: seed)
             // The last faults stay.
@@ -164,7 +164,7 @@ import Wire
             for way in mesh.ways { mesh[way].lane.checkInvariants() }
             detours += connected.count { mesh[$0].lane.relay != nil }
         }
-        #expect(detours > seeds)
+        #expect(detours > seeds.count)
     }
 
     /// Cuts and repairs links while the nodes send; returns their messages.

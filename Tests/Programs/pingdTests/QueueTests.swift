@@ -271,8 +271,7 @@ import Testing
         #expect(try damaged.ask("GET /status").body.contains("jobs-damaged"))
     }
 
-    @Test(.longerWhenAsked)
-    func `a job that is damaged on both disks is listed once, also page by page`() throws {
+    @Test func `a job that is damaged on both disks is listed once, also page by page`() throws {
         let cluster = try QueueCluster(holders: 2)
         let ids = try cluster.front.add(123_456_781...123_456_783, "?minCopies=2").ids
         for node in cluster.nodes.values { try node.stop() }

@@ -17,6 +17,14 @@ package enum TestRun {
     /// Whether random tests use ten times as many seeds and bytes, or more.
     package static let isLong = variables["PINGD_LONG_TESTS"] == "1"
 
+    /// The seeds of a `.longerWhenAsked` test; the second run leaves out those of the first.
+    package static func seeds(short: UInt64, full: UInt64, long: UInt64? = nil) -> ClosedRange<
+        UInt64
+    > {
+        let first: UInt64 = selection == "only" ? short + 1 : 1
+        return first...(isLong ? long ?? full : isFull ? full : short)
+    }
+
     /// Whether a test runs, and fails, where a program or a right that it needs is missing.
     package static let requiresPeers = variables["PINGD_REQUIRE_PEERS"] == "1"
 
