@@ -71,6 +71,14 @@ extension Participant {
             + (overhead - settings.packetOverhead)
     }
 
+    /// Gossips the same metadata under a higher incarnation, which is news to every member.
+    package mutating func repeatAnnouncement() {
+        guard !isLeaving else { return }
+        raiseIncarnation(above: incarnation)
+        updateAnnouncement()
+        enqueueBroadcast(local.announcement, for: queue[about: name]?.operation)
+    }
+
     /// Changes this node's metadata, and gossips it.
     ///
     /// `.finished(.updateMetadata)` follows with `request` as for `leave(at:)`, also if a newer

@@ -135,7 +135,11 @@ final class ScriptedNode: ClusterNode {
         return answer(addresses)
     }
 
-    func refuseCalls(_ ending: MemberEnding?) async {}
+    func refuseCalls(_ ending: MemberEnding) async {}
+    func acceptCalls(
+        before ending: MemberEnding,
+        except isRefused: @escaping @Sendable (IncomingCall) -> Bool
+    ) async {}
     func refuseMessages() async {}
     func finishCalls(within limit: Duration) async {}
 

@@ -52,13 +52,15 @@ import Testing
             let call = Task { [first = slow.first] in
                 try await first.call("slow", of: "second", body: body, timeout: .waitLimit)
             }
-            try await eventually("the call to be refused twice") {
+            try await eventually("the call to be refused") {
                 await slow.second.report()?.counters.contains {
-                    $0.name == "calls-taken" && $0.value > 2
+                    $0.name == "calls-taken" && $0.value == 1
                 } == true
             }
-            await slow.second.refuseCalls(nil)
+            await slow.second.acceptCalls(before: .stop) { _ in false }
             #expect(try await call.value == body)
+            let counters = await slow.second.report()?.counters
+            #expect(counters?.first { $0.name == "calls-taken" }?.value == 2, "it has not polled")
         }
     }
 

@@ -175,7 +175,8 @@ struct NodeStop {
     private func setPaused(_ isPaused: Bool, _ source: Source) async {
         switch source {
         case .members:
-            await node.access.node.refuseCalls(isPaused ? settings.ending : nil)
+            guard isPaused else { return await node.access.node.acceptCalls { _ in false } }
+            await node.access.node.refuseCalls(settings.ending)
         case .visitors, .programs:
             for server in servers(where: { ($0 == .visitors) == (source == .visitors) }) {
                 await server.pauseAccepting(isPaused)

@@ -115,6 +115,21 @@ struct CrashChecks: Sendable {
     }
 }
 
+extension MembershipSettings {
+    /// How long a member that has stopped or crashed is expected back; the limit of every wait.
+    ///
+    /// A silent member would count as living for as long: probes take about three intervals to
+    /// suspect it.
+    package func restartTime(members: Int) -> Duration {
+        probeInterval * 3
+            + Suspicion.floor(
+                multiplier: suspicionMult,
+                members: members,
+                probeInterval: probeInterval
+            )
+    }
+}
+
 /// The members that were declared dead so early that they may still be restarting.
 ///
 /// Until a suspicion would have ended, they take messages and calls as a suspect does.

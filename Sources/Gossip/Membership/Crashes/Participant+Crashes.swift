@@ -205,13 +205,7 @@ extension Participant {
     /// `former` is the member before `message` was applied.
     mutating func noteDeath(of former: Member, by message: Dead, at now: Instant) {
         let check = crashChecks.take { $0.target.name == former.name }
-        let suspicion = Suspicion.floor(
-            multiplier: settings.suspicionMult,
-            members: table.count,
-            probeInterval: settings.probeInterval
-        )
-        // Probes take about three intervals to suspect a member.
-        let end = now + settings.probeInterval * 3 + suspicion
+        let end = now + settings.restartTime(members: table.count)
         guard message.from != message.node else {
             guard former.name != name, hooks.hasStopped?(former) == true else { return }
             return awaited.insert(
@@ -230,6 +224,11 @@ extension Participant {
         } else if message.from != name {
             report(.declaredDead(by: message.from), about: former)
         }
+        let suspicion = Suspicion.floor(
+            multiplier: settings.suspicionMult,
+            members: table.count,
+            probeInterval: settings.probeInterval
+        )
         // A member that is not pingd passes the message on without its field.
         let isSudden = former.state == .alive || now - former.since < suspicion / 2
         guard message.isRefused || isSudden && settings.detectsCrashes && isWatchable(former) else {

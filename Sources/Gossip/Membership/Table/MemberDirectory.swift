@@ -7,18 +7,28 @@ package import Wire
 package final class MemberDirectory: Sendable {
     /// All entries, this node's own too.
     package let byName: NameMap<Member>
+    /// See `MembershipSettings.restartTime`.
+    package let restartTime: Duration
     private let local: MemberName
     private let awaited: AwaitedMembers
 
-    fileprivate init(_ byName: NameMap<Member>, local: MemberName, _ awaited: AwaitedMembers) {
-        (self.byName, self.local, self.awaited) = (byName, local, awaited)
+    fileprivate init(
+        _ byName: NameMap<Member>,
+        local: MemberName,
+        _ awaited: AwaitedMembers,
+        restartTime: Duration
+    ) {
+        self.byName = byName
+        self.local = local
+        self.awaited = awaited
+        self.restartTime = restartTime
     }
 
     package subscript(name: MemberName) -> Member? { byName[name] }
 
     /// Every other member that is alive or suspect, sorted by name.
     package var others: [Member] {
-        byName.values.filter { ($0.state == .alive || $0.state == .suspect) && $0.name != local }
+        byName.values.filter { $0.isPresent && $0.name != local }
     }
 
     /// See `Participant.awaitedUntil`.
@@ -26,15 +36,20 @@ package final class MemberDirectory: Sendable {
 
     /// Whether a member takes messages and calls: it lives, or may be restarting.
     package func isAddressable(_ member: Member, at now: Instant) -> Bool {
-        switch member.state {
-        case .alive, .suspect: true
-        case .dead, .left: awaited[member.name].map { now < $0 } ?? false
-        }
+        member.isPresent || awaited[member.name].map { now < $0 } == true
     }
 }
 
+extension Member {
+    /// Whether the member counts as living: it may refute a suspicion.
+    package var isPresent: Bool { state == .alive || state == .suspect }
+}
+
 extension Participant {
-    package var directory: MemberDirectory { MemberDirectory(table.byName, local: name, awaited) }
+    package var directory: MemberDirectory {
+        let time: Duration = settings.restartTime(members: table.count)
+        return MemberDirectory(table.byName, local: name, awaited, restartTime: time)
+    }
 
     /// From now on, a `directory` shares all that is unchanged with the one before.
     package mutating func shareDirectory() { table.share() }

@@ -3,6 +3,7 @@
 import Determinism
 import Messaging
 import Reactor
+import Wire
 
 /// One end of a call, on a traffic thread.
 ///
@@ -42,6 +43,8 @@ final class CallEndpoint: DeadlineHandler {
     private let isForDead: Bool
     /// The call until its reply, if it is made again after `CallRefusal.restarting`.
     private var repeatable: OutgoingCall?
+    /// The member's incarnation when the call was made.
+    private var incarnation = Incarnation(rawValue: 0)
     /// See `OutgoingCall.failsFast`.
     private(set) var failsFast: Bool = false
     /// See `OutgoingCall.needsRoute`.
@@ -83,7 +86,8 @@ final class CallEndpoint: DeadlineHandler {
     // MARK: Starting
 
     /// Calls a method of the other node, at once or when the lane has room.
-    func call(_ outgoing: OutgoingCall, at now: Instant) {
+    func call(_ outgoing: OutgoingCall, of incarnation: Incarnation, at now: Instant) {
+        self.incarnation = incarnation
         if outgoing.isRepeatedAfterRestart, !outgoing.isStreamed, !outgoing.failsFast {
             repeatable = outgoing
         }
@@ -132,7 +136,7 @@ final class CallEndpoint: DeadlineHandler {
         guard let peer else { return true }
         if let reply = delayedReply { return send(reply, on: peer) }
         guard case .waiting(let outgoing) = route else { return true }
-        guard !peer.hasStopped, peer.refusesUntil == nil || repeatable == nil else { return false }
+        guard !peer.hasStopped else { return false }
         do throws(LaneSendError) {
             let call = try peer.lane.call(
                 outgoing.method,
@@ -274,21 +278,14 @@ final class CallEndpoint: DeadlineHandler {
     func received(_ status: LaneStatus, _ body: [UInt8], isStreamed: Bool) {
         guard !isEnded else { return }
         if let outgoing = repeatable.take(), status == .busy, body == CallRefusal.restarting.body {
-            return callAgain(outgoing, at: calls.loop.now)
+            if isSending { onLane { $0.cancel($1, .cancelled) } }
+            release()
+            return calls.hold(outgoing, as: id, observer, until: deadline, refusedIn: incarnation)
         }
         isAnswered = true
         isReceiving = isStreamed
         observer.receive(.reply(status, body: body, isStreamed: isStreamed))
         closeIfComplete()
-    }
-
-    private func callAgain(_ refused: consuming OutgoingCall, at now: Instant) {
-        if isSending { onLane { $0.cancel($1, .cancelled) } }
-        leaveLane()
-        (unsent, frame) = (SendBuffer(), 0)
-        peer?.refusesUntil = now + CallRefusal.pause
-        refused.timeout = deadline.map { $0 - now }
-        call(refused, at: now)
     }
 
     func received(_ bytes: [UInt8], isLast: Bool) {
@@ -384,6 +381,11 @@ final class CallEndpoint: DeadlineHandler {
     }
 
     private func close() {
+        release()
+        observer.close()
+    }
+
+    private func release() {
         leaveLane()
         route = .ended
         isPlain = false
@@ -392,7 +394,6 @@ final class CallEndpoint: DeadlineHandler {
         unsent.removePieces()
         delayedReply = nil
         cancelTimer()
-        observer.close()
         calls.remove(id)
     }
 }

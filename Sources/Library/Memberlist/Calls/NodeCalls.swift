@@ -16,6 +16,9 @@ final class NodeCalls {
     private var lastIncoming: UInt64 = 0
     /// Why the callers of this node's methods get `busy`; `nil` while they are served.
     var refusal: CallRefusal?
+    /// Chooses the calls that get the refusal.
+    var isRefused: @Sendable (IncomingCall) -> Bool = { _ in true }
+    var refused: [CallID: RefusedCall] = [:]
 
     init(_ node: LaneLoop) {
         self.node = node
@@ -27,17 +30,50 @@ final class NodeCalls {
     /// The endpoints whose call has not ended.
     var underWay: [CallEndpoint] { Array(endpoints.values) }
 
+    func refuse(
+        before ending: MemberEnding,
+        where isRefused: @escaping @Sendable (IncomingCall) -> Bool
+    ) {
+        refusal = ending == .stop ? .restarting : .leaving
+        self.isRefused = isRefused
+    }
+
     /// Makes a call.
     func call(_ id: CallID, _ outgoing: OutgoingCall, _ observer: CallObserver) {
         counts.made += 1
+        begin(id, outgoing, observer)
+    }
+
+    /// Keeps a call that its member has refused because it restarts.
+    func hold(
+        _ outgoing: OutgoingCall,
+        as id: CallID,
+        _ observer: CallObserver,
+        until deadline: Instant?,
+        refusedIn incarnation: Incarnation
+    ) {
+        let call = RefusedCall(
+            outgoing,
+            as: id,
+            observer,
+            until: deadline,
+            refusedIn: incarnation,
+            on: node
+        )
+        refused[id] = call
+        call.memberHasNews()
+    }
+
+    /// Makes one attempt of a call.
+    func begin(_ id: CallID, _ outgoing: OutgoingCall, _ observer: CallObserver) {
         do throws(CallFailure) {
-            let peer = try peer(for: outgoing)
-            let endpoint = CallEndpoint(id, observer, on: peer, of: self)
+            let other = try peer(for: outgoing)
+            let endpoint = CallEndpoint(id, observer, on: other?.lane, of: self)
             endpoints[id] = endpoint
-            if peer == nil {
-                endpoint.call(outgoing, localEndpoint(for: outgoing), at: loop.now)
+            if let other {
+                endpoint.call(outgoing, of: other.incarnation, at: loop.now)
             } else {
-                endpoint.call(outgoing, at: loop.now)
+                endpoint.call(outgoing, localEndpoint(for: outgoing), at: loop.now)
             }
         } catch {
             counts.fail(error)
@@ -45,8 +81,10 @@ final class NodeCalls {
         }
     }
 
-    /// Returns the lane to the member of a call; `nil` if that is this node.
-    private func peer(for outgoing: OutgoingCall) throws(CallFailure) -> PeerLane? {
+    /// Finds the member of a call; `nil` if that is this node.
+    private func peer(for outgoing: OutgoingCall) throws(CallFailure) -> (
+        lane: PeerLane, incarnation: Incarnation
+    )? {
         let bytes = outgoing.method.utf8.count
         let limit = LaneLimits.methodBytes
         guard (1...limit).contains(bytes) else { throw .tooLarge(bytes: bytes, limit: limit) }
@@ -60,7 +98,7 @@ final class NodeCalls {
             throw node.lanes.hasLanes(member) ? .unreachable : .notCapable
         }
         guard let peer = node.lanes.peer(member) else { throw .overloaded }
-        return peer
+        return (peer, member.incarnation)
     }
 
     /// Handles a call by another node.
@@ -107,12 +145,16 @@ final class NodeCalls {
     }
 
     /// Carries out an action of a `CallHandle`.
-    func perform(_ id: CallID, _ action: CallHandle.Action) { endpoints[id]?.perform(action) }
+    func perform(_ id: CallID, _ action: CallHandle.Action) {
+        if let endpoint = endpoints[id] { return endpoint.perform(action) }
+        if case .cancel = action { refused[id]?.cancel() }
+    }
 
     func remove(_ id: CallID) { endpoints[id] = nil }
 
     func shutDown() {
         for endpoint in Array(endpoints.values) { endpoint.end(.stopped) }
+        for call in Array(refused.values) { call.end(.stopped) }
     }
 
     // MARK: Methods
@@ -123,7 +165,7 @@ final class NodeCalls {
         case "ping": call.handle.perform(.reply(.ok, body: [], isStreamed: false))
         case "echo": return Self.echo(call)
         default:
-            if let refusal { return Self.refuse(call, saying: refusal.body) }
+            if let refusal, isRefused(call) { return Self.refuse(call, saying: refusal.body) }
             if let method = node.methods[call.method] ?? node.delegate?.method(named: call.method) {
                 return CallObserver(method(call))
             }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import Membership
 package import Messaging
 import Reactor
 
@@ -10,17 +11,26 @@ enum CallRefusal {
     /// The node is expected back, so the caller makes its call again.
     case restarting
 
-    /// The pause before a call is made again.
-    static let pause: Duration = .milliseconds(100)
-
     var body: [UInt8] { self == .restarting ? Array("restarting".utf8) : [] }
 }
 
 /// Waits for calls before a leave; pingd does so when it ends.
 extension Node {
-    /// Refuses calls because the node ends in this way, or with `nil` takes them again.
-    package func refuseCalls(_ ending: MemberEnding?) async {
-        await changeLanes { $0.calls.refusal = ending.map { $0 == .stop ? .restarting : .leaving } }
+    /// Refuses calls, because the node ends in this way.
+    package func refuseCalls(_ ending: MemberEnding) async {
+        await changeLanes { $0.calls.refuse(before: ending) { _ in true } }
+    }
+
+    /// Refuses only some calls from now on, and tells that to the callers that wait.
+    package func acceptCalls(
+        before ending: MemberEnding,
+        except isRefused: @escaping @Sendable (IncomingCall) -> Bool
+    ) async {
+        await changeLanes { $0.calls.refuse(before: ending, where: isRefused) }
+        post { node in
+            node.participant.repeatAnnouncement()
+            node.scheduleFlush()
+        }
     }
 
     /// Takes no more messages from lanes, so that their senders keep them for the next process.
@@ -42,7 +52,10 @@ extension Node {
     /// - Parameter limit: the longest time to wait.
     package func finishCalls(within limit: Duration) async {
         // Every thread refuses calls before the node shows that it is not ready.
-        await changeLanes { $0.calls.refusal = $0.calls.refusal ?? .leaving }
+        await changeLanes { node in
+            node.calls.refusal = node.calls.refusal ?? .leaving
+            node.calls.isRefused = { _ in true }
+        }
         await answer(ifStopped: ()) { node, answer in
             node.readiness.isLeaving = true
             let threads: Gathering<Void> = Gathering { _ in answer.fulfil(()) }

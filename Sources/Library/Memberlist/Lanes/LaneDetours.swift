@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
+package import Determinism
 import Logging
 import Membership
 import Messaging
@@ -123,6 +123,7 @@ package enum LaneRoute: Equatable, Sendable {
 /// A member is missing if its lane is direct, and also if no lane to it was needed.
 package final class LaneRoutes: Sendable {
     private let routes = Mutex<[String: LaneRoute]>([:])
+    private let refusals = Mutex<[String: Instant]>([:])
 
     package init() {}
 
@@ -137,6 +138,13 @@ package final class LaneRoutes: Sendable {
 
     /// The same for all members with a detour.
     package var relays: [String: String] { all.compactMapValues(\.relay) }
+
+    /// Until when a member whose port refuses is expected back; `nil` while its port accepts.
+    package func refusedUntil(_ member: String) -> Instant? { refusals.withLock { $0[member] } }
+
+    func set(refusedUntil end: Instant?, for member: String) {
+        refusals.withLock { $0[member] = end }
+    }
 
     func set(_ route: LaneRoute?, for member: String) { routes.withLock { $0[member] = route } }
 }

@@ -203,6 +203,7 @@ final class LanePool {
         }
         peer.losesCallsWithConnection = false
         peer.awaitedUntil = nil
+        peer.isRefused = false
         if exchange(&peer.hasStopped, with: false) { peer.lane.dialer.forgetUnreachability() }
         peer.capability = LaneCapability(metadata: member.metadata)
         peer.isEnding = MemberEnding(announcedIn: member.metadata) != nil

@@ -46,10 +46,10 @@ final class PeerLane: DeadlineHandler {
     var hasStopped: Bool = false
     /// Whether the member has announced its end.
     var isEnding: Bool = false
-    /// Until when calls wait that the member has refused because it restarts.
-    var refusesUntil: Instant?
     /// Whether the member's port has refused the last dial.
-    var isRefused: Bool = false
+    var isRefused: Bool = false { didSet { if isRefused != oldValue { reportRefusal() } } }
+    /// Until when the member is expected back, while its port refuses.
+    private(set) var refusedUntil: Instant?
     private(set) var isDropped = false
     /// Since when messages have waited without a confirmation; `nil` if no message waits.
     private(set) var waitingSince: Instant?
@@ -117,7 +117,6 @@ final class PeerLane: DeadlineHandler {
         guard !endsWithConnection || lane.current != nil else { return pool.drop(self) }
         let now = pool.now
         if let end = awaitedUntil, end <= now { awaitedUntil = nil }
-        if let end = refusesUntil, end <= now { refusesUntil = nil }
         if losesCallsWithConnection, lane.current == nil { loseCalls() }
         messages.fill(&lane)
         waitingSince = messages.isEmpty ? nil : waitingSince ?? now
@@ -151,6 +150,16 @@ final class PeerLane: DeadlineHandler {
         loggedRoute = present
     }
 
+    /// Begins the wait for the member before any verdict about it, or ends that wait.
+    private func reportRefusal() {
+        let node: LaneLoop = pool.node
+        refusedUntil = isRefused ? pool.now + node.members.restartTime : nil
+        node.published.routes.set(refusedUntil: refusedUntil, for: name.text)
+        guard !isRefused else { return }
+        node.loop.schedule(at: pool.now) { [weak node, name] in node?.waits.wake(name) }
+        node.tellGossip { $0.delegate?.didPublish() }
+    }
+
     /// Tells the budget what the lane has borrowed, and the lane what it may borrow.
     ///
     /// Call this before and after anything that can grow a window.
@@ -162,7 +171,6 @@ final class PeerLane: DeadlineHandler {
     /// Sets the timer for the earliest deadline of the lane and its connections.
     private func arm(at now: Instant) {
         var next = min(lane.nextDeadline ?? .distantFuture, awaitedUntil ?? .distantFuture)
-        if let refusesUntil { next = min(next, refusesUntil) }
         for socket in sockets {
             next = min(next, socket.connection.nextDeadline(with: lane) ?? .distantFuture)
         }
@@ -297,5 +305,6 @@ final class PeerLane: DeadlineHandler {
         self.calls = [:]
         for call in calls { call.dropped() }
         messages.end(of: self)
+        isRefused = false
     }
 }

@@ -55,7 +55,7 @@ package protocol NodeDelegate: Sendable {
         own messages: [ReceivedMessage],
         _ completion: @escaping @Sendable (_ isStored: Bool) -> Void
     ) -> OwnMessageStorage
-    /// The node has published a new snapshot, or its readiness has changed.
+    /// The node has published a new snapshot, readiness, or end of a member's refusal.
     func didPublish()
     /// The node reports what it has counted, every 10 s.
     func didMeasure(_ activity: NodeActivity)

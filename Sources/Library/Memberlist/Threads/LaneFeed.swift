@@ -27,8 +27,8 @@ final class LaneFeed {
         let version: UInt64 = node.inspect { $0.directoryVersion } + node.zones.version
         guard exchange(&sentVersion, with: version) != version else { return }
         tellAll { [members = node.participant.directory, zones = node.zones] lanes in
-            lanes.members = members
             lanes.zones = zones
+            lanes.members = members
         }
     }
 

@@ -37,7 +37,7 @@ final class LaneLoop: TurnHandler {
     let logger: Logger
     private let gossip: LoopRemote
 
-    var members: MemberDirectory
+    var members: MemberDirectory { didSet { waits.membersChanged() } }
     var zones: LinkZones
     private(set) var framing: Framing
     /// What was counted since the last `reportStatistics()`.
@@ -45,6 +45,7 @@ final class LaneLoop: TurnHandler {
 
     private(set) lazy var lanes = LanePool(self)
     private(set) lazy var watch = LaneWatch(self)
+    private(set) lazy var waits = MemberWaits(self)
     private(set) lazy var calls = NodeCalls(self)
     private(set) lazy var sender = MessageSender(self)
     private(set) lazy var pingPong: PingPongDriver? = delegate?.pingPong.map {

@@ -38,7 +38,8 @@ package protocol ClusterNode: MemberSource {
     var loops: [LoopRemote] { get }
 
     func join(_ addresses: [String], timeout: Duration) async -> [JoinOutcome]?
-    func refuseCalls(_ ending: MemberEnding?) async
+    func refuseCalls(_ ending: MemberEnding) async
+    func acceptCalls(except isRefused: @escaping @Sendable (IncomingCall) -> Bool) async
     func refuseMessages() async
     func finishCalls(within limit: Duration) async
     func leave(timeout: Duration) async throws(LeaveError)
