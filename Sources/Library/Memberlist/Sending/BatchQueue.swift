@@ -11,7 +11,7 @@ import Wire
 ///
 /// A lane takes as many as it has room for. Any other copy goes alone, after all earlier ones have
 /// arrived, because streams that are open at once overtake each other.
-final class BatchQueue {
+final class BatchQueue: MemberWaiter {
     private enum Activity {
         /// Can go to any other; the queue stays here while earlier copies are on the lane.
         case idle
@@ -19,6 +19,8 @@ final class BatchQueue {
         case waitingForLane
         /// The message is on a stream, waits for one, or is in a packet. Can go to idle.
         case alone(message: Int, MessagePath)
+        /// The next copy has no lane to wait on for the member's restart. Can go to idle.
+        case waitingForMember
         /// A timer goes on. Can go to idle.
         case paused
     }
@@ -110,6 +112,11 @@ final class BatchQueue {
         guard onLane == 0 else { return }
         let sender: MessageSender = node.sender
         guard path != .local else { return deliverLocally(batch) }
+        guard node.waits.awaitedUntil(member) == nil else { return waitForMember() }
+        // No error would tell that the packet is lost.
+        guard path != .packet || isPresent && member.isPresent else {
+            return end(with: .memberGone)
+        }
         guard isSingle || path == .packet || sender.streams.hasRoom(at: member.endpoint) else {
             return pause(for: Self.retryPause)
         }
@@ -123,6 +130,17 @@ final class BatchQueue {
             return endAlone(.unusableAddress, lacksLane: true)
         }
         sender.streams.queue(self)
+    }
+
+    private func waitForMember() {
+        guard node.waits.add(self, for: member) else { return end(with: .overloaded) }
+        activity = .waitingForMember
+    }
+
+    func memberHasNews() {
+        guard case .waitingForMember = activity else { return }
+        activity = .idle
+        advance()
     }
 
     /// Goes on in a later turn, so that a long batch does not hold up its thread.
@@ -335,6 +353,7 @@ final class BatchQueue {
         let cause: DeliveryFailure =
             failure == .timedOut && peer?.isRefused == true ? .connectionRefused : failure
         if case .waitingForLane = activity { peer?.messages.stopWaiting(self) }
+        if case .waitingForMember = activity { node.waits.remove(self, for: member.name) }
         if case .alone(let message, let path) = activity {
             activity = .idle
             fail(message, size(of: message), failure, by: path)
