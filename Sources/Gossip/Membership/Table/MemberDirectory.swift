@@ -26,6 +26,19 @@ package final class MemberDirectory: Sendable {
 
     package subscript(name: MemberName) -> Member? { byName[name] }
 
+    /// The same with members that the table lacks, each awaited until its time.
+    package func awaiting(_ others: some Sequence<(member: Member, until: Instant)>)
+        -> MemberDirectory
+    {
+        var all: NameMap<Member> = byName
+        var awaited: AwaitedMembers = awaited
+        for (member, end) in others where byName[member.name] == nil {
+            all[member.name] = member
+            awaited.insert(member.name, until: end, isSought: false)
+        }
+        return MemberDirectory(all, local: local, awaited, restartTime: restartTime)
+    }
+
     /// Every other member that is alive or suspect, sorted by name.
     package var others: [Member] {
         byName.values.filter { $0.isPresent && $0.name != local }

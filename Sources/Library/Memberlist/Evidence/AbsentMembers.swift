@@ -60,11 +60,15 @@ final class AbsentMembers {
                 noteSuspect(member)
             } else if isNews(member.name, member.state) {
                 news.append(node.shown(member))
+                node.restarts.add(member)
             }
         }
         news += (former?.failed ?? []).compactMap { nameOnly($0, .dead) }
         news += (former?.left ?? []).compactMap { nameOnly($0, .left) }
-        if !news.isEmpty { node.delegate?.receive(absent: news) }
+        guard !news.isEmpty else { return }
+        // The delegate must not take its list for complete without those that are awaited.
+        node.publishIfChanged()
+        node.delegate?.receive(absent: news)
     }
 
     /// Takes a new leave intent about a member that Serf's table lacks.

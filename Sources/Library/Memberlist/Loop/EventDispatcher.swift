@@ -58,6 +58,7 @@ final class EventDispatcher {
         case .joined(let member):
             node.joins.memberJoined(at: member.endpoint)
             node.absent.memberJoined(member.name)
+            node.restarts.memberJoined(member.name)
             node.lanes.tell(of: member.name) { $0.lanes.memberChanged(member) }
             publish(MemberEvent.joined, member, "member joined")
         case .updated(let member):

@@ -59,6 +59,7 @@ final class NodeLoop {
     private(set) lazy var serf = SerfDriver(self)
     private(set) lazy var evidence = EvidenceCollector(self)
     private(set) lazy var absent = AbsentMembers(self)
+    private(set) lazy var restarts = EarlierRestarts(self)
     private(set) lazy var links = LinkMeter(self)
     private(set) lazy var tester = LinkTester(self)
     private(set) lazy var dispatcher = EventDispatcher(self)
@@ -249,6 +250,7 @@ final class NodeLoop {
             address: zones.text(of: member.endpoint),
             hasLeft: serf.hasLeft(member),
             awaitedUntil: participant.awaitedUntil(member.name)
+                ?? restarts.awaitedUntil(member.name)
         )
     }
 
@@ -271,7 +273,7 @@ final class NodeLoop {
             WallClockOffset(now: MonotonicClock.now, wallMicroseconds: WallClock.microseconds)
         )
         let context = MemberListing.Context(clock: wallClock.now, zones: zones.version)
-        let table: NameMap<Membership.Member> = inspect { $0.directory.byName }
+        let table: NameMap<Membership.Member> = restarts.directory.byName
         let endings: UInt64 = versionBase &+ inspect { $0.awaitedVersion }
         let members = listing.members(of: table, in: context, endings: endings, show: shown)
         published.publish(

@@ -238,6 +238,10 @@ struct WallClockOffset {
         (wallMicroseconds + (instant - now).nanoseconds / 1_000) / 1_000
     }
 
+    func instant(atUnixMilliseconds time: Int64) -> Instant {
+        now + (.milliseconds(time) - .microseconds(wallMicroseconds))
+    }
+
     /// Follows a time of day that was set by a second or more.
     ///
     /// After less, the same moment would have another time in each snapshot.

@@ -24,9 +24,10 @@ final class LaneFeed {
 
     /// Sends the member table and the zones if they have changed.
     func synchronize() {
-        let version: UInt64 = node.inspect { $0.directoryVersion } + node.zones.version
+        let version: UInt64 =
+            node.inspect { $0.directoryVersion } + node.restarts.version + node.zones.version
         guard exchange(&sentVersion, with: version) != version else { return }
-        tellAll { [members = node.participant.directory, zones = node.zones] lanes in
+        tellAll { [members = node.restarts.directory, zones = node.zones] lanes in
             lanes.zones = zones
             lanes.members = members
         }

@@ -139,6 +139,16 @@ package final class MemberHistory: Sendable {
         store.changed { [weak self] in self?.content }
     }
 
+    /// The members from before the restart that the node has not heard of, as dead from now on.
+    var unheardMembers: [Member] {
+        let now = clock().wall
+        return state.withLock { state in
+            state.unheard.compactMap { state.living[$0]?.dead(since: now) }
+        }
+    }
+
+    var hasUnheardMembers: Bool { state.withLock { !$0.unheard.isEmpty } }
+
     /// Lists the members from before the restart as dead if the node has not heard of them.
     ///
     /// Call this on the gossip thread.

@@ -207,6 +207,7 @@ package final class Roster: Sendable {
         whenComplete: @escaping @Sendable () -> Void
     ) {
         hooks.withLock { $0 = Hooks(whenDead: whenDead, whenComplete: whenComplete) }
+        source.expectBack(formerMembers.values.filter { $0.ending != .removed }.map(\.member))
         setTimeout()
     }
 
@@ -218,18 +219,23 @@ package final class Roster: Sendable {
 
     /// Sets the time limit for the expected members, once the node has come far enough.
     private func setTimeout() {
-        guard !isComplete, case let readiness = source.readiness, mayComplete(readiness) else {
+        guard isSearching, case let readiness = source.readiness, mayComplete(readiness) else {
             return
         }
         let isAlone = !readiness.hasJoined && !readiness.isFirst && !history.remembered.isEmpty
         let end = MonotonicClock.now + (isAlone ? timeouts.alone : timeouts.afterJoin)
         timeout.set(to: end) { [weak self] in
-            self?.source.perform { [weak self] in self?.endSearch() }
+            guard let self else { return }
+            source.expectBack(history.unheardMembers)
+            source.perform { [weak self] in self?.endSearch() }
         }
     }
 
+    /// A member that is only awaited completes the list, and still needs its verdict.
+    private var isSearching: Bool { !isComplete || history.hasUnheardMembers }
+
     private func endSearch() {
-        guard !isComplete, source.isCurrent, let hooks = hooks.withLock({ $0 }) else { return }
+        guard isSearching, source.isCurrent, let hooks = hooks.withLock({ $0 }) else { return }
         history.declareUnheardMembersDead().forEach(hooks.whenDead)
         hasCompleted.store(true, ordering: .releasing)
         hooks.whenComplete()

@@ -18,10 +18,13 @@ package protocol MemberSource: Sendable {
     var isCurrent: Bool { get }
     /// Runs `work` in order with the source's events; it must not block.
     func perform(_ work: @escaping @Sendable () -> Void)
+    /// Awaits members that ended before the source knew them; in order with `perform`.
+    func expectBack(_ members: [Member])
 }
 
 extension MemberSource {
     package var isCurrent: Bool { true }
+    package func expectBack(_ members: [Member]) {}
 }
 
 /// A source that is a member itself, and so can act in its cluster; `Node` documents each method.
@@ -39,7 +42,10 @@ package protocol ClusterNode: MemberSource {
 
     func join(_ addresses: [String], timeout: Duration) async -> [JoinOutcome]?
     func refuseCalls(_ ending: MemberEnding) async
-    func acceptCalls(except isRefused: @escaping @Sendable (IncomingCall) -> Bool) async
+    func acceptCalls(
+        before ending: MemberEnding,
+        except isRefused: @escaping @Sendable (IncomingCall) -> Bool
+    ) async
     func refuseMessages() async
     func finishCalls(within limit: Duration) async
     func leave(timeout: Duration) async throws(LeaveError)
