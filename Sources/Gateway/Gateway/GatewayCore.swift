@@ -71,9 +71,9 @@ package final class GatewayCore: ObserverDelegate {
         observing = (source as? ClusterObserver).map { [roster, admission, server] in
             ObserverRoutes($0, roster, history, feed, admission, server, version: settings.version)
         }
-        history.connect(to: access?.node) { [topic = roster.topic, records = roster.records] in
-            topic.wake()
-            records.wake()
+        history.connect(to: access?.node) { [weak roster] in
+            roster?.wake()
+            roster?.records.wake()
         }
 
         var routes: Router = admission.makeRouter()
@@ -130,7 +130,7 @@ package final class GatewayCore: ObserverDelegate {
     }
 
     private func membersChanged() {
-        roster.topic.wake()
+        roster.wake()
         roster.records.wake()
         node?.membersChanged()
     }

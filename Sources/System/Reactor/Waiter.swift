@@ -74,6 +74,8 @@ package struct WaiterTable<Value: Sendable>: Sendable {
 
     package init() {}
 
+    package var isEmpty: Bool { waiters.isEmpty }
+
     /// Returns the waiter's number, by default the next one from 1 on.
     @discardableResult
     package mutating func add(_ waiter: Waiter<Value>, as number: UInt64? = nil) -> UInt64 {

@@ -64,7 +64,7 @@ import Wire
                 state: .alive,
                 since: now - .seconds(age)
             )
-            return Memberlist.Member(member, clock: clock).hasChanged(within: .seconds(3_600))
+            return Memberlist.Member(member, clock: clock).since.map { now - $0 < .seconds(3_600) }
         }
         #expect(areRecent == [true, false])
     }

@@ -72,7 +72,7 @@ package enum OutboxCallResult: Equatable, Sendable {
     /// The recipient takes no calls at all.
     case noLanes
     case busy
-    /// The recipient has refused or lost the call because it restarts.
+    /// The recipient restarts, which is no failure; the driver has waited for news of it.
     case restarting
     /// Any other end; the recipient may have the batch.
     case failed

@@ -65,8 +65,6 @@ struct RecipientDelivery: Sendable {
     /// How long a call may take before the member counts as not confirming.
     private static let promptTime: Duration = .seconds(5)
     private static let backoff = Backoff(.seconds(1), atMost: .seconds(60))
-    /// The pause while the recipient restarts, which is no failure and does not grow.
-    private static let restartPause: Duration = .milliseconds(100)
     /// The pause after a failure of the journal.
     private static let journalPause: Duration = .seconds(1)
 
@@ -245,7 +243,7 @@ struct RecipientDelivery: Sendable {
             phase = .offering(second)
         case .unknownMethod, .noLanes:
             take(.sendAlone(messages[...], until: context.now + Self.timeAlone), &context)
-        case .restarting: pause(for: Self.restartPause, &context)
+        case .restarting: beginRound(&context)
         case .unreadable, .outOfOrder, .busy, .failed: postpone(messages[0], &context)
         }
     }
@@ -332,8 +330,7 @@ struct RecipientDelivery: Sendable {
         case .unknownMethod:
             context.suspendWindows(to: name)
             beginRound(&context)
-        case .restarting: pause(for: Self.restartPause, &context)
-        case .busy, .outOfOrder: beginRound(&context)
+        case .restarting, .busy, .outOfOrder: beginRound(&context)
         default: postpone(messages[0], &context)
         }
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Determinism
+package import Determinism
 import JSONText
 import MemberAddresses
 import Membership
@@ -65,9 +65,9 @@ public struct Member: Sendable, Equatable {
     /// local clock.
     public let sinceUnixMilliseconds: Int64
     /// The same time on the clock that never steps; `nil` unless the member is from a node's table.
-    var since: Instant?
+    package var since: Instant?
     /// Until when a member that has crashed or stopped may be restarting.
-    var awaitedUntil: Instant?
+    package var awaitedUntil: Instant?
     /// True for a member that is listed as left, and is expected back; see `MemberEnding`.
     package let hasStopped: Bool
     /// Whether a member that is listed as left had crashed; only pingd's roster sets this.
@@ -77,11 +77,6 @@ public struct Member: Sendable, Equatable {
     /// Whether messages and calls that name the member are taken now.
     package var isAddressable: Bool {
         state == .alive || state == .suspect || awaitedUntil.map { MonotonicClock.now < $0 } == true
-    }
-
-    /// Whether `state` has changed within this time.
-    package func hasChanged(within time: Duration) -> Bool {
-        since.map { MonotonicClock.now - $0 < time } == true
     }
 
     /// Whether the member is gone for good, so that nothing is kept for it unless it is named.

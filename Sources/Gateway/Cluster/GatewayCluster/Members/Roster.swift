@@ -36,6 +36,9 @@ package final class Roster: Sendable {
     package let topic = Topic()
     package let records = RecordStore()
     package let startup: Startup
+    let waiters = RestartWaiters()
+    /// `nil` if the source is no node.
+    let routes: LaneRoutes?
     private let source: any MemberSource
     private let history: MemberHistory
     private let search: ClusterSearch
@@ -56,6 +59,7 @@ package final class Roster: Sendable {
     ) {
         self.startup = startup
         self.source = source
+        routes = (source as? any ClusterNode)?.routes
         self.history = history
         self.search = search
         self.timeouts = timeouts

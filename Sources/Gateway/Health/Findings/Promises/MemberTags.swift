@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Messaging
+package import Messaging
 
 /// The tags that only pingd sets, beside `pingd` itself and the tag of services.
 package enum ReservedTag: String, CaseIterable, Sendable {
@@ -42,7 +42,7 @@ package struct MemberTags: Sendable {
     /// The values of `expect` that are read.
     private static let groupSizes: ClosedRange<Int> = 1...1_000
 
-    var ending: MemberEnding?
+    package var ending: MemberEnding?
     package var lostServices: [String: ServiceLoss] = [:]
     /// Whether the member has lost more services than its tag names.
     var hasMoreLosses: Bool = false

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
-import Determinism
+package import Determinism
 import GatewayCluster
 import GatewayRequests
 import HTTPServer
@@ -22,6 +22,8 @@ package final class CallBroker: Sendable {
         var queue: CallQueue
         /// The callers that wait for a reply, by the numbers of their calls.
         var callers = WaiterTable<CallQueue.Ending>()
+        /// The callers that wait for the first worker after a start, by their methods.
+        var earlyCallers: [String: WaiterTable<Void>] = [:]
         var outcomes: [String: UInt64] = [:]
     }
 
@@ -33,12 +35,12 @@ package final class CallBroker: Sendable {
     let bodyLimit: Int
 
     /// Until when a method without a worker may still get one, because the node has just started.
-    private let workersExpectedUntil: ContinuousClock.Instant
+    private let workersExpectedUntil: Instant
 
     package init(
         _ limits: CallQueueLimits = CallQueueLimits(),
         bodyLimit: Int = 1 << 20,
-        expectsWorkersUntil workersExpectedUntil: ContinuousClock.Instant = .now
+        expectsWorkersUntil workersExpectedUntil: Instant = .origin
     ) {
         self.workersExpectedUntil = workersExpectedUntil
         state = Mutex(State(queue: CallQueue(limits)))
@@ -60,11 +62,22 @@ package final class CallBroker: Sendable {
 
     /// Gives the workers of the former process time to ask again; throws if the call cannot wait.
     func awaitWorker(of method: String, within timeout: Duration?) async throws(CallError) {
-        guard .now < workersExpectedUntil else { return }
+        let rest: Duration = workersExpectedUntil - MonotonicClock.now
+        guard rest > .zero else { return }
+        let waiter = Waiter<Void>()
+        let number: UInt64? = state.withLock { state in
+            guard !state.queue.isServed(method, MonotonicClock.now) else { return nil }
+            return state.earlyCallers[method, default: WaiterTable()].add(waiter)
+        }
+        guard let number else { return }
         // The refusal must reach the caller in time, or it cannot know that nothing was done.
-        let limit: Duration = timeout.map { $0 * 0.75 } ?? Startup.limit
-        await min(workersExpectedUntil, .now + limit).wait { isServed(method) }
-        guard isServed(method) || .now >= workersExpectedUntil else { throw .busy }
+        let limit: Duration = timeout.map { min(rest, $0 * 0.75) } ?? rest
+        _ = await waiter.wait(within: limit)
+        state.withLock { state in
+            state.earlyCallers[method]?.remove(number)
+            if state.earlyCallers[method]?.isEmpty == true { state.earlyCallers[method] = nil }
+        }
+        guard isServed(method) || limit == rest else { throw .busy }
     }
 
     /// Waits until an application has answered a call; cancel the task when its time is over.
@@ -142,7 +155,13 @@ package final class CallBroker: Sendable {
     /// - Returns: false if there are too many methods.
     func expect(_ methods: Set<String>?, for wait: Duration) -> Bool {
         let now = MonotonicClock.now
-        return state.withLock { $0.queue.serve(methods, until: now + wait, now: now) }
+        return state.withLock { state in
+            guard state.queue.serve(methods, until: now + wait, now: now) else { return false }
+            for method in state.earlyCallers.keys where methods?.contains(method) ?? true {
+                state.earlyCallers[method]?.finishAll()
+            }
+            return true
+        }
     }
 
     /// Leases the oldest call of these methods, or of any, if one waits.

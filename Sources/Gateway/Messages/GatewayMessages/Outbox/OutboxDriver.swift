@@ -111,6 +111,7 @@ final class OutboxDriver: Sendable {
             body = CheckedBatch(body: body, isNext: method == .deliverNext).bytes
             method = .deliverChecked
         }
+        let version: UInt64 = access.roster.version
         let result: OutboxCallResult
         do throws(CallError) {
             let timeout = OutboxDelivery.callTimeout
@@ -125,19 +126,32 @@ final class OutboxDriver: Sendable {
             // The member has gone back to an earlier release, and gossip will soon say so.
             result = .failed
         } catch {
-            let isAbsence: Bool =
-                switch error {
-                case .busy, .lost, .unreachable, .memberNotAlive: true
-                default: false
-                }
-            result =
-                isAbsence && access.roster.isRestarting(call.recipient)
-                ? .restarting : OutboxCallResult(error)
+            let isRestart: Bool = await awaitRestart(of: call.recipient, after: error, at: version)
+            result = isRestart ? .restarting : OutboxCallResult(error)
         }
         run { state in
             state.calls[call.id] = nil
             state.delivery.receive(result, of: call.id, to: call.recipient)
         }
+    }
+
+    /// Returns false if no restart explains the error, and otherwise waits for news of the member.
+    ///
+    /// - `version`: the roster's before the call; a later one may be the news.
+    private func awaitRestart(of name: String, after error: CallError, at version: UInt64) async
+        -> Bool
+    {
+        let roster: Roster = access.roster
+        let isAbsence: Bool =
+            switch error {
+            case .lost, .unreachable, .memberNotAlive: true
+            case .busy: roster.isEnding(name)
+            default: false
+            }
+        let outlook: RestartOutlook = roster.outlook(for: RestartSubject(member: name))
+        guard isAbsence, roster.isRestarting(name) else { return false }
+        if roster.version == version { await roster.awaitNews(after: outlook) }
+        return true
     }
 
     private func answer(_ request: DeliveryTask, for name: String) async {

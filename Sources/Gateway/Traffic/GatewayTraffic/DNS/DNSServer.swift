@@ -2,6 +2,7 @@
 
 package import Counting
 package import DNS
+import Determinism
 package import GatewayCluster
 import Memberlist
 package import Reactor
@@ -52,7 +53,12 @@ package final class DNSServer: Sendable {
     package func serve(_ roster: Roster) {
         responder.serve(roster, at: address)
         Task { [thread] in
-            await (ContinuousClock.now + Self.startupLimit).wait { !roster.isStarting }
+            let end: ContinuousClock.Instant = .now + Self.startupLimit
+            while case let outlook = roster.outlook(for: RestartSubject()), outlook.isExpected,
+                .now < end
+            {
+                await roster.awaitNews(after: outlook, within: end - .now)
+            }
             thread.post { ($0.resident as? DNSListener)?.begin() }
         }
     }
@@ -85,8 +91,7 @@ final class DNSResponder: Sendable {
         let roster: Roster
         let address: SocketAddress
         var isFrozen: Bool = false
-        var latest:
-            (version: UInt64, validUntil: ContinuousClock.Instant?, directory: ZoneDirectory)?
+        var latest: (version: UInt64, validUntil: Instant?, directory: ZoneDirectory)?
     }
 
     static let metrics: [Metric<Counts>] = [
@@ -151,7 +156,7 @@ final class DNSResponder: Sendable {
             guard let roster = source?.roster, let address = source?.address, roster.isComplete
             else { return nil }
             if let latest = source?.latest, latest.version == roster.version,
-                latest.validUntil.map({ .now < $0 }) != false
+                latest.validUntil.map({ MonotonicClock.now < $0 }) != false
             {
                 return latest.directory
             }
@@ -159,10 +164,11 @@ final class DNSResponder: Sendable {
             guard let members = try? roster.complete(), let catalog = try? roster.services() else {
                 return nil
             }
-            let directory = ZoneDirectory(members, catalog, servedAt: address)
             // The wait for a member that restarts ends without a new version.
-            let validUntil: ContinuousClock.Instant? =
-                members.members.contains(where: \.isBetweenRuns) ? .now + .seconds(1) : nil
+            let validUntil: Instant? = members.members.filter(\.isBetweenRuns).compactMap(
+                \.awaitedUntil
+            ).min()
+            let directory = ZoneDirectory(members, catalog, servedAt: address)
             source?.latest = (members.version, validUntil, directory)
             return directory
         }
@@ -182,7 +188,7 @@ extension ZoneDirectory {
             server: server?.hostBytes ?? [127, 0, 0, 1],
             services: ListingCache(catalog).find
         )
-        for member in snapshot.members where member.isPresent || member.isBetweenRuns {
+        for member in snapshot.members where member.isAddressable {
             guard let address = SocketAddress(literal: member.host, port: 0)?.hostBytes else {
                 continue
             }
@@ -221,8 +227,8 @@ private final class ListingCache: Sendable {
 }
 
 extension Member {
-    /// Whether the member has stopped, and is still awaited; resolvers would keep a missing name.
-    fileprivate var isBetweenRuns: Bool { hasStopped && isAddressable }
+    /// Whether the member is away, and still awaited; resolvers would keep a missing name.
+    fileprivate var isBetweenRuns: Bool { !isPresent && isAddressable }
 }
 
 extension ZoneDirectory.Instance {

@@ -15,9 +15,6 @@ import ServiceRouting
 /// No byte is read before an application has accepted the connection. So until then, any failure
 /// can go on to another instance.
 final class ForwardIngress: ForwardEnd, AttemptWatcher {
-    /// How long a client waits for instances that are not known yet, or may soon be back.
-    static let searchTime: Duration = .seconds(5)
-    private static let searchInterval: Duration = .milliseconds(50)
     /// How long a member may take to connect to its application.
     private static let attemptTime: Duration = .seconds(15)
 
@@ -37,6 +34,8 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
     /// The other end, if the instance is on this host.
     private weak var localEnd: ForwardEgress?
     private var timer: TimerID?
+    /// `nil` unless the connection has had to wait for an instance.
+    private var wait: InstanceWait?
     /// The server's events, while copies of the client's `PostgresCancel` are under way.
     private var heldEvents: [CallEvent]?
 
@@ -86,27 +85,34 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
             let hasTCP: Bool = service.instances.contains { $0.offer.scheme == .tcp }
             throw hasTCP ? .noHealthyInstance(service) : .notForwarded(service.name)
         } catch {
-            let waited: Duration = loop.now - outcome.start
-            guard
-                waited < Self.searchTime && expectsInstance(in: catalog)
-                    || waited < Roster.restartLimit
-                        && (roster.expectsInstance(of: forward.service)
-                            || roster.version != catalog.version)
-            else { return refuse(error) }
-            searchLater()
+            // The restart may have ended since the catalogue was read.
+            let isOutdated: Bool = roster.version != catalog.version
+            if !beginWait(for: nil, isHopeful: isOutdated || mayGetInstance(in: catalog)) {
+                refuse(error)
+            }
         }
     }
 
-    private func searchLater() {
-        timer = loop.schedule(at: loop.now + Self.searchInterval) { [self] in search() }
+    /// Searches again after news; returns false if neither an instance nor `member` is expected.
+    ///
+    /// - `isHopeful`: waits also without a restart, since no 503 can tell the client to try again.
+    private func beginWait(for member: String?, isHopeful: Bool = false) -> Bool {
+        let outlook = roster.outlook(for: RestartSubject(service: forward.service, member: member))
+        let limit: Duration =
+            outlook.isExpected ? forwarder.timeout : isHopeful ? Startup.limit : .zero
+        guard loop.now < outcome.start + limit, limit > .zero else { return false }
+        endAttempt(hasFailed: false)
+        wait = wait ?? InstanceWait(roster, on: loop)
+        wait?.begin(after: outlook, until: outcome.start + limit) { [self] in search() }
+        return true
     }
 
     /// A node that has just started without a join list does not know that others will join it.
-    private func expectsInstance(in catalog: ServiceCatalog) -> Bool {
+    private func mayGetInstance(in catalog: ServiceCatalog) -> Bool {
         let service: Service? = catalog[forward.service]
         return !catalog.isComplete || catalog.mayHide(forward.service)
             || service?.instances.contains { [.starting, .draining, .dead].contains($0.health) }
-                ?? (loop.now < forwarder.start + Self.searchTime)
+                ?? (loop.now < forwarder.start + Startup.limit)
     }
 
     private func call(_ attempt: ServiceRoute.Attempt) {
@@ -201,11 +207,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
         case .body, .taken, .stopped: return
         }
         guard !move(after: problem) else { return }
-        guard isAbsence, loop.now - outcome.start < Roster.restartLimit,
-            roster.isRestarting(attempt.member)
-        else { return refuse(problem) }
-        endAttempt(hasFailed: false)
-        searchLater()
+        if !isAbsence || !beginWait(for: attempt.member) { refuse(problem) }
     }
 
     private func connected(_ awaited: ServiceRoute.Attempt, _ call: CallHandle) {
@@ -276,6 +278,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
 
     private func close() {
         guard connections.remove(handle) else { return }
+        wait?.cancel()
         outcome.bytesIn = pump?.bytesRead ?? 0
         outcome.bytesOut = pump?.bytesWritten ?? 0
         pump.take()?.stop()

@@ -21,6 +21,8 @@ final class Forwarder: NodeFeature {
     let monitor: RequestMonitor
     let counts: ProxyCounts
     let start: Instant = MonotonicClock.now
+    /// The longest wait for restarts, which is the time that a request has for its response.
+    let timeout: Duration
     let services: LocalServices
     let sockets: ListenerStore
     private let logger: Logger
@@ -34,6 +36,7 @@ final class Forwarder: NodeFeature {
         traffic = proxy.traffic
         monitor = proxy.monitor
         counts = proxy.counts
+        timeout = proxy.timeout(of: nil)
         self.services = proxy.services
         self.logger = logger
     }

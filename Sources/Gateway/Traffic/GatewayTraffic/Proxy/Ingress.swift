@@ -19,14 +19,11 @@ struct Ingress: ~Copyable {
     enum Step {
         /// Make an attempt at the member that the ingress has chosen.
         case send
-        /// Search again after `pause`, because a member restarts.
+        /// Search again when `outlook` has changed, because a member restarts.
         case wait
         /// Answer with the ingress's error.
         case refuse
     }
-
-    /// The time between two tries of a request that waits for a restart.
-    static let pause: Duration = .milliseconds(25)
 
     let proxy: RequestProxy
     private let entrance: Entrance
@@ -75,7 +72,9 @@ struct Ingress: ~Copyable {
 
     /// `nil` unless the client is a visitor.
     var site: SiteView? { entrance.site }
-    private var roster: Roster { proxy.traffic.roster }
+    var roster: Roster { proxy.traffic.roster }
+    /// What the request has last had to wait for.
+    var outlook: RestartOutlook? { setbacks.outlook }
 
     // MARK: Attempts
 
@@ -91,13 +90,7 @@ struct Ingress: ~Copyable {
     mutating func search() -> Step {
         if !isRepeatable, let obstacle = setbacks.obstacle { return giveUp(obstacle) }
         do throws(Problem) { return try choose() } catch {
-            let isExpected: Bool =
-                if case .service(let route) = destination {
-                    roster.expectsInstance(of: route.name)
-                } else {
-                    roster.isStarting
-                }
-            if isExpected, beginWait(for: error) { return .wait }
+            if beginWait(for: nil, after: error) { return .wait }
         }
         // The restart may have ended between the two looks at the roster.
         do throws(Problem) { return try choose() } catch { return giveUp(error) }
@@ -124,13 +117,18 @@ struct Ingress: ~Copyable {
         return .send
     }
 
-    /// Returns false if the request has waited for long enough.
-    private mutating func beginWait(for problem: Problem) -> Bool {
-        let now: Instant = MonotonicClock.now
-        let start: Instant = setbacks.waitingSince ?? now
-        setbacks.waitingSince = start
+    /// Returns false if neither the destination nor `member` is expected back.
+    private mutating func beginWait(for member: String?, after problem: Problem) -> Bool {
+        let subject: RestartSubject =
+            switch destination {
+            case .member(let name): RestartSubject(member: name)
+            case .service(let route): RestartSubject(service: route.name, member: member)
+            }
+        let outlook: RestartOutlook = roster.outlook(for: subject)
+        guard outlook.isExpected else { return false }
+        setbacks.outlook = outlook
         setbacks.obstacle = problem
-        return now - start < Roster.restartLimit
+        return true
     }
 
     private mutating func giveUp(_ last: Problem) -> Step {
@@ -174,9 +172,7 @@ struct Ingress: ~Copyable {
             isIdempotent: request.method.isIdempotent
         )
         if move(after: failure.kind, problem) { return .send }
-        // The member's stop has limits of its own, so the time counts from its end.
-        if case .rejected(.busy) = failure, roster.isEnding(member) { setbacks.waitingSince = nil }
-        if failure.isAbsence, isRepeatable, roster.isRestarting(member), beginWait(for: problem) {
+        if failure.isAbsence, isRepeatable, beginWait(for: member, after: problem) {
             endAttempt()
             return .wait
         }
@@ -297,7 +293,7 @@ struct Ingress: ~Copyable {
 
 /// What has kept a request from its response.
 private struct Setbacks: Blank {
-    var waitingSince: Instant?
+    var outlook: RestartOutlook?
     /// Why the request has last had to wait.
     var obstacle: Problem?
     /// The error of an attempt that may have been carried out.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import GatewayCluster
 import GatewayRequests
 import HTTP1
 import HTTPClient
@@ -17,6 +18,8 @@ final class IngressExchange: Exchange {
     /// `nil` between two requests.
     private var ingress: Ingress?
     private var download: DownloadClient?
+    /// `nil` unless the request has had to wait for a restart.
+    private var wait: InstanceWait?
 
     var hasWholeBody: Bool { state.body.hasEnded }
 
@@ -39,10 +42,10 @@ final class IngressExchange: Exchange {
                 step = ingress?.conclude(error)
             }
         }
-        guard case .wait = step else { return refuse() }
-        loop.schedule(at: loop.now + Ingress.pause) { [self] in
-            if state.reply == .awaited { follow(ingress?.search()) }
-        }
+        guard case .wait = step, let outlook = ingress?.outlook, let roster = ingress?.roster
+        else { return refuse() }
+        wait = wait ?? InstanceWait(roster, on: loop)
+        wait?.begin(after: outlook) { [self] in follow(ingress?.search()) }
     }
 
     private func attempt() throws(TransportFailure) {
@@ -140,6 +143,7 @@ final class IngressExchange: Exchange {
         ingress?.finish(bytesOut: state.bytesOut - unsent)
         ingress = nil
         download = nil
+        wait.take()?.cancel()
         super.forget()
         pool.ingresses.takeBack(number)
     }

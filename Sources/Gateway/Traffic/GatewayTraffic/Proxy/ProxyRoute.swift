@@ -111,7 +111,8 @@ struct ProxyRoute: Sendable {
         let roster: Roster = proxy.access.roster
         let text: String = request.parameters["name"] ?? ""
         if let name = ServiceName(text),
-            roster.servicesSoFar[name]?.healthy.isEmpty == false || roster.expectsInstance(of: name)
+            roster.servicesSoFar[name]?.healthy.isEmpty == false
+                || roster.outlook(for: RestartSubject(service: name)).isExpected
         {
             return .service(proxy.traffic.route(to: name))
         }
