@@ -3,6 +3,7 @@
 import Determinism
 import Findings
 import GatewayRequests
+import HTTPServer
 import Memberlist
 import Messaging
 import Reactor
@@ -25,7 +26,7 @@ package struct RestartSubject: Hashable, Sendable {
 /// Requests, forwards, DNS and the outbox all ask for this, so none gives up while another waits.
 /// It follows from `Member.awaitedUntil`, by which the lanes hold messages and calls. A client that
 /// has failed waits until the outlook differs, and then tries again. For example, a visitor of a
-/// crashed member tries at the refusal, at the verdict and at the return, and costs nothing between.
+/// crashed member tries only at the refusal, at the verdict and at the return.
 package struct RestartOutlook: Hashable, Sendable {
     fileprivate let subject: RestartSubject
     /// When the subject is no longer expected; `nil` if it is not expected now.
@@ -68,6 +69,7 @@ extension Roster {
             ends += catalog.behind.filter { $0.known.mayHide(service) }.compactMap {
                 follow($0.member.name)
             }
+            ends += catalog.forgetful(of: service).compactMap(\.outstanding?.end)
             for instance in catalog[service]?.instances ?? [] {
                 news.combine(instance.health)
                 if let end = follow(instance.member.name), mayReturn(instance) { ends.append(end) }
@@ -122,7 +124,7 @@ extension Roster {
         if !waiters.byOutlook.withLock(\.isEmpty) { reviewWaiters(at: .origin) }
     }
 
-    /// Reads each outlook once for all its waiters, in a task: the gossip thread makes no catalogue.
+    /// Reads each outlook once for all its waiters; in a task, since that may make the catalogue.
     private func reviewWaiters(at time: Instant) {
         waiters.alarm.set(to: time) { [weak self] in
             guard let self else { return }

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import Findings
 package import Memberlist
+import Messaging
+import Reactor
 package import ServiceRouting
 import Wire
 
@@ -12,10 +15,17 @@ package final class MemberServices: Sendable {
     package let held: CachedServiceRecord
     /// Whether the record that the tag names is expected at any moment.
     package let isAwaited: Bool
+    /// What the member offered before its restart, and has not offered again; `nil` if nothing.
+    let outstanding: OutstandingOffers?
     private let isLocal: Bool
     private let own: [ServiceOffer]?
 
-    init(_ member: Member, isLocal: Bool, _ records: RecordStore.Contents) {
+    init(
+        _ member: Member,
+        isLocal: Bool,
+        _ records: RecordStore.Contents,
+        after former: MemberServices? = nil
+    ) {
         self.member = member
         self.isLocal = isLocal
         let held: CachedServiceRecord =
@@ -31,6 +41,7 @@ package final class MemberServices: Sendable {
         isAwaited =
             known.isBehind && member.isPresent && member.hasLanes && records.fetches
             && held.fault == nil
+        outstanding = former.flatMap { [known] in OutstandingOffers(of: member, known, after: $0) }
     }
 
     func isCurrent(for member: Member, _ records: RecordStore.Contents) -> Bool {
@@ -53,6 +64,37 @@ package final class MemberServices: Sendable {
             && member.sinceUnixMilliseconds == other.member.sinceUnixMilliseconds
             && known.services[name] == other.known.services[name]
             && known.summarised.contains(name) == other.known.summarised.contains(name)
+    }
+}
+
+/// The instances that a member had before its restart, while its new process may still get them.
+///
+/// A node without a journal loses its registrations, and its applications renew them a moment
+/// later. Until then, "no member has the service" would be more than this node knows.
+struct OutstandingOffers: Sendable {
+    let end: Instant
+    private let services: [ServiceName: [ServiceOffer]]
+
+    fileprivate init?(of member: Member, _ known: KnownOffers, after former: MemberServices) {
+        func isRunning(_ member: Member) -> Bool {
+            member.isPresent && member.parsedTags.duties.ending == nil
+        }
+        let now: Instant = MonotonicClock.now
+        let isBack: Bool = !isRunning(former.member) && !former.member.isGone
+        guard isRunning(member), isBack || former.outstanding != nil else { return nil }
+        end = former.outstanding?.end ?? now + Startup.limit
+        services = (former.outstanding?.services ?? former.known.services)
+            .mapValues { $0.filter { $0.state == .healthy || $0.state == .draining } }
+            .filter { name, offers in
+                !offers.isEmpty
+                    && known.services[name]?.allSatisfy { $0.state == .starting } != false
+            }
+        guard now < end, !services.isEmpty else { return nil }
+    }
+
+    /// Empty after `end`.
+    func offers(of name: ServiceName) -> [ServiceOffer] {
+        MonotonicClock.now < end ? services[name] ?? [] : []
     }
 }
 

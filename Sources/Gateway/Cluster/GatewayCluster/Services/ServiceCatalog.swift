@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Determinism
 package import GatewayRequests
 package import Memberlist
+import Reactor
 package import ServiceRouting
 import TextForms
 import Wire
@@ -106,6 +108,8 @@ package final class ServiceCatalog: Sendable {
     let hasCaughtUp: Bool
     private let index: ServiceIndex
     private let behindByName: NameMap<MemberServices>
+    /// The members that have `MemberServices.outstanding`.
+    private let returned: [MemberServices]
     /// What this catalogue was made of, so that the next one finds what has changed.
     private let sources: Sources
 
@@ -124,6 +128,10 @@ package final class ServiceCatalog: Sendable {
         (self.members, self.index, behindByName, self.behind) = (
             members, index, behind, behind.values
         )
+        returned = ((previous?.returned ?? []) + changes.compactMap(\.after)).filter {
+            $0.outstanding.map { MonotonicClock.now < $0.end } == true
+                && members[MemberName($0.member.name)] === $0
+        }
         sources = (snapshot.byName, records.held)
         version = snapshot.version
         isComplete = roster.isComplete
@@ -147,7 +155,9 @@ package final class ServiceCatalog: Sendable {
             let (before, member) = (members[name], snapshot.byName[name])
             let isCurrent: Bool? = member.map { before?.isCurrent(for: $0, records) == true }
             if isCurrent ?? (before == nil) { return nil }
-            let after = member.map { MemberServices($0, isLocal: snapshot.isLocal($0), records) }
+            let after = member.map {
+                MemberServices($0, isLocal: snapshot.isLocal($0), records, after: before)
+            }
             members[name] = after
             return (name, before, after)
         }
@@ -184,11 +194,28 @@ package final class ServiceCatalog: Sendable {
     }
 
     /// Whether a member may have a healthy instance although neither tag nor record shows it.
-    package func mayHide(_ name: ServiceName) -> Bool { behind.contains { $0.known.mayHide(name) } }
+    package func mayHide(_ name: ServiceName) -> Bool {
+        behind.contains { $0.known.mayHide(name) } || !forgetful(of: name).isEmpty
+    }
+
+    /// The members that had the service before their restart, and do not list it yet.
+    func forgetful(of name: ServiceName) -> [MemberServices] {
+        returned.filter {
+            $0.known.services[name] == nil && $0.outstanding?.offers(of: name).isEmpty == false
+        }
+    }
+
+    /// When `mayHide` next changes without a new catalogue; `nil` for never.
+    package var validUntil: Instant? {
+        returned.compactMap(\.outstanding?.end).filter { MonotonicClock.now < $0 }.min()
+    }
 
     /// The members that may have other instances of the service than the catalogue shows.
     package func unknownMembers(of name: ServiceName) -> [String] {
-        behind.filter { $0.known.mayDiffer(in: name) }.map(\.member.name)
+        let late: [MemberServices] = behind.filter { $0.known.mayDiffer(in: name) }
+        return (late + forgetful(of: name).filter { !$0.known.mayDiffer(in: name) }).map(
+            \.member.name
+        )
     }
 
     /// Whether this node knows which members have the service as well as the other nodes do.

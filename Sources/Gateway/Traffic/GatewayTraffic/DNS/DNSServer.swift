@@ -165,9 +165,8 @@ final class DNSResponder: Sendable {
                 return nil
             }
             // The wait for a member that restarts ends without a new version.
-            let validUntil: Instant? = members.members.filter(\.isBetweenRuns).compactMap(
-                \.awaitedUntil
-            ).min()
+            let awaited: [Instant?] = members.members.filter(\.isBetweenRuns).map(\.awaitedUntil)
+            let validUntil: Instant? = (awaited + [catalog.validUntil]).compactMap(\.self).min()
             let directory = ZoneDirectory(members, catalog, servedAt: address)
             source?.latest = (members.version, validUntil, directory)
             return directory
