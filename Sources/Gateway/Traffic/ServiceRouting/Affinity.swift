@@ -13,6 +13,15 @@ package enum Affinity: Sendable {
 
     /// Whether an error is better than a choice among some of the members.
     package var needsAllMembers: Bool { if case .owner = self { true } else { false } }
+
+    /// The instance that has the client's session; `nil` for a key, which moves with its owner.
+    package func home(among candidates: Candidates) -> Candidates.Instance? {
+        switch self {
+        case .owner: nil
+        case .address(let key): candidates.owner(by: key.score)
+        case .instance(let digest): candidates.all.first { digest.matches($0.key) }
+        }
+    }
 }
 
 /// Stands for one instance without naming it, and is the same at every node.

@@ -42,6 +42,14 @@ package struct Candidates: Sendable {
             self.weight = max(1, weight)
             self.since = since
         }
+
+        package init(_ offer: ServiceOffer, at member: String) {
+            self.init(
+                InstanceKey(member, offer.id),
+                weight: offer.weight,
+                since: offer.sinceUnixSeconds
+            )
+        }
     }
 
     /// The heaviest first.
@@ -69,7 +77,7 @@ package struct Candidates: Sendable {
     package init(offers: [(member: String, offer: ServiceOffer)], isTCP: Bool = false) {
         func instances(_ state: ServiceState) -> [Instance] {
             offers.filter { $1.state == state && ($1.scheme == .tcp) == isTCP }.map {
-                Instance(InstanceKey($0, $1.id), weight: $1.weight, since: $1.sinceUnixSeconds)
+                Instance($1, at: $0)
             }
         }
         let healthy: [Instance] = instances(.healthy)

@@ -65,11 +65,16 @@ package struct Service: Sendable {
     /// The instances that the proxy can use.
     package let candidates: Candidates
     private let tcpCandidates: Candidates
+    /// The instances that are drained, or whose member has ended.
+    fileprivate let withdrawn: [ServiceInstance]
 
     init(_ name: ServiceName, instances: [ServiceInstance]) {
         self.name = name
         self.instances = instances
         healthy = instances.filter { $0.health == .healthy }
+        withdrawn = instances.filter {
+            $0.offer.state == .draining || $0.offer.state == .healthy && !$0.member.isPresent
+        }
         candidates = Self.candidates(among: instances, isTCP: false)
         tcpCandidates = Self.candidates(among: instances, isTCP: true)
     }
@@ -203,6 +208,21 @@ package final class ServiceCatalog: Sendable {
         returned.filter {
             $0.known.services[name] == nil && $0.outstanding?.offers(of: name).isEmpty == false
         }
+    }
+
+    /// The instances that have served, and take no requests now; a restart may be the cause.
+    package func interrupted(_ name: ServiceName) -> [ServiceInstance] {
+        returned.reduce(index[name]?.withdrawn ?? []) { all, entry in
+            all
+                + (entry.outstanding?.offers(of: name) ?? []).map {
+                    ServiceInstance(member: entry.member, offer: $0)
+                }
+        }
+    }
+
+    /// Whether the member had the service before its restart, and does not serve it again yet.
+    package func isOutstanding(_ name: ServiceName, at member: String) -> Bool {
+        members[MemberName(member)]?.outstanding?.offers(of: name).isEmpty == false
     }
 
     /// When `mayHide` next changes without a new catalogue; `nil` for never.

@@ -75,10 +75,12 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
 
     private func search() {
         guard !forwarder.access.node.readiness.isLeaving else { return refuse(.leaving) }
+        let home = StickyHome(of: key, at: forward.service, isTCP: true, traffic)
+        if let home, home.candidates == nil, beginWait(for: home.member) { return }
         let catalog: ServiceCatalog = roster.servicesSoFar
         do throws(Problem) {
             let service: Service = try catalog.service(forward.service)
-            let all: Candidates = service[isTCP: true]
+            let all: Candidates = home?.candidates ?? service[isTCP: true]
             if let first = traffic.begin(on: route, among: all, key: key) {
                 return call(first)
             }
@@ -206,7 +208,8 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
             isAbsence = failure != .overloaded
         case .body, .taken, .stopped: return
         }
-        guard !move(after: problem) else { return }
+        let isAtHome: Bool = isAbsence && attempt.isAtRestartingHome(of: key, isTCP: true, traffic)
+        guard isAtHome || !move(after: problem) else { return }
         if !isAbsence || !beginWait(for: attempt.member) { refuse(problem) }
     }
 

@@ -9,26 +9,23 @@ import ServiceRouting
 ///
 /// A node that only stops keeps the last instance of a service. Its stop may take half a minute,
 /// and all that time the service's requests would fail although its application is well. When two
-/// nodes stop together, each sees that the other ends, and serves again.
+/// nodes stop together, each sees that the other ends, and serves again. Sticky clients stay.
 struct FinalDrain: Sendable {
     let ending: MemberEnding
-    /// The instances that this drain has taken out; those of an operator's drain stay out.
-    private var drained: Set<InstanceName> = []
 
     init(_ ending: MemberEnding) { self.ending = ending }
 
-    mutating func apply(to table: inout InstanceTable, _ roster: Roster) {
+    func apply(to table: inout InstanceTable, _ roster: Roster) {
         let catalog: ServiceCatalog = roster.servicesSoFar
         for instance in table.all where instance.name != .upstream {
             let isNeeded: Bool =
                 ending == .stop && !Self.isReplaceable(instance, in: catalog, roster)
             if !isNeeded, instance.drain == nil {
-                drained.insert(instance.name)
                 table[instance.name]?.drain = .asked(persists: false)
-            } else if isNeeded, instance.drain == .asked(persists: false),
-                drained.remove(instance.name) != nil
-            {
-                table[instance.name]?.drain = nil
+                table[instance.name]?.isOutForStop = ending == .stop
+            } else if instance.isOutForStop, isNeeded || ending == .leave {
+                if isNeeded { table[instance.name]?.drain = nil }
+                table[instance.name]?.isOutForStop = false
             }
         }
     }

@@ -25,7 +25,7 @@ struct InstanceChoice: Sendable {
             Entry(
                 state: instance.state,
                 weight: instance.serving.definition.weight,
-                isDrained: instance.drain != nil,
+                isDrained: instance.drain != nil && !instance.isOutForStop,
                 application: instance.serving.application
             )
         }

@@ -35,7 +35,9 @@ struct LocalInstance: Sendable {
     var serving: InstanceTarget
     /// A changed address, until its check passes.
     var next: InstanceTarget?
-    var drain: Drain?
+    var drain: Drain? { didSet { if drain != oldValue { isOutForStop = false } } }
+    /// Whether only the node's stop has drained the instance, which still serves sticky clients.
+    var isOutForStop: Bool = false
     /// When the streams of a drained instance are ended; `nil` for never.
     var streamsEnd: Instant?
     /// Whether the instance drains the older ones as soon as it is healthy.

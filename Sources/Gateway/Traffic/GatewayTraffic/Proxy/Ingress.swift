@@ -102,9 +102,22 @@ struct Ingress: ~Copyable {
             guard try roster.member(named: name).isAddressable else { throw .proxyNotAlive(name) }
             return send(to: name)
         case .service(let route):
+            if key != nil, let step = chooseHome(on: route) { return step }
             attempt = try proxy.traffic.begin(on: route, key: key)
             return send(to: attempt?.member ?? "")
         }
+    }
+
+    /// Keeps a sticky client at an instance whose node restarts; `nil` for any other client.
+    private mutating func chooseHome(on route: ServiceRoute) -> Step? {
+        guard let home = StickyHome(of: key, at: route.name, isTCP: false, proxy.traffic) else {
+            return nil
+        }
+        guard let candidates = home.candidates else {
+            return beginWait(for: home.member, after: .proxyNotAlive(home.member)) ? .wait : nil
+        }
+        attempt = proxy.traffic.begin(on: route, among: candidates, key: key)
+        return send(to: home.member)
     }
 
     private mutating func send(to next: String) -> Step {
@@ -171,8 +184,11 @@ struct Ingress: ~Copyable {
             at: member,
             isIdempotent: request.method.isIdempotent
         )
-        if move(after: failure.kind, problem) { return .send }
-        if failure.isAbsence, isRepeatable, beginWait(for: member, after: problem) {
+        let mayWait: Bool = failure.isAbsence && isRepeatable
+        let isAtHome: Bool =
+            mayWait && attempt?.isAtRestartingHome(of: key, isTCP: false, proxy.traffic) == true
+        if !isAtHome, move(after: failure.kind, problem) { return .send }
+        if mayWait, beginWait(for: member, after: problem) {
             endAttempt()
             return .wait
         }
