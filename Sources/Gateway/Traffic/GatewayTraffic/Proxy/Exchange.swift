@@ -154,6 +154,9 @@ class Exchange {
         end(with: HeaderFields())
     }
 
+    /// Whether the application has all that the client has sent, or will never get it.
+    var hasDelivered: Bool { state.transport?.hasDelivered != false }
+
     /// Ends the attempt of a client that has gone; for a visitor, when the application has it all.
     func leave(_ departure: ClientDeparture, isWithdrawn: Bool) {
         guard let head = state.head else { return }
@@ -164,7 +167,7 @@ class Exchange {
             !isWithdrawn
         else { return finish() }
         loop.wait(
-            until: { self.state.transport?.hasDelivered != false },
+            until: { self.hasDelivered },
             atMost: TransportLimits.lingerTime(of: head.method),
             then: finish
         )

@@ -175,6 +175,9 @@ struct Ingress: ~Copyable {
         )
     }
 
+    /// Whether the attempt cannot have left this node, because its member's port refuses.
+    var isAtRefusingMember: Bool { member.flatMap(proxy.access.node.routes.refusedUntil) != nil }
+
     /// Ends a failed attempt, or the wait for one.
     mutating func conclude(_ failure: TransportFailure) -> Step {
         guard let member = member.take() else {

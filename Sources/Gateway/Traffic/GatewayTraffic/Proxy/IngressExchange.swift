@@ -129,6 +129,10 @@ final class IngressExchange: Exchange {
 
     // MARK: The end
 
+    override var hasDelivered: Bool {
+        wait?.isWaiting != true && ingress?.isAtRefusingMember != true && super.hasDelivered
+    }
+
     /// Answers with the ingress's error, or with `problem`; a response that has begun breaks off.
     func refuse(_ problem: Problem? = nil) {
         guard let client = state.client.take() else { return finish() }
