@@ -32,7 +32,11 @@ import Testing
                 let ends = EventListener(whenBegun: { $0.want(1 << 20) }) { event in
                     self.heard.withLock { $0.append(event) }
                 }
-                let upload = BufferedUpload(after: [:], within: budget, among: open) { outcome in
+                let upload = BufferedUpload(
+                    after: [:],
+                    within: budget,
+                    holding: open.add(.change, from: .listener(nil))
+                ) { outcome in
                     if case .collected = outcome { ends } else { nil }
                 }
                 loop.resident = upload

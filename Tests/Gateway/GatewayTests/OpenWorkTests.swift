@@ -15,23 +15,18 @@ import Testing
         init(_ ticket: consuming OpenRequests.Ticket) { self.ticket = ticket }
     }
 
-    @Test func `requests that keep coming do not prolong the wait for those that were open`() {
+    @Test func `a stop tells the requests that were open from later ones, and these by source`() {
         let open = OpenRequests()
-        var held = [Held(open.add(.change, from: .visitors))]
+        let any = Duration.zero...
+        var held = [Held(open.add(.change, from: .listener(nil)))]
         open.beginStop()
-        held.append(Held(open.add(.change, from: .visitors)))
-        let last = open.last
-        held.append(Held(open.add(.transfer, from: .members)))
+        held.append(Held(open.add(.change, from: .service("web"))))
+        held.append(Held(open.add(.read, from: .service("files"))))
         #expect(open.hasEarlier && open.count == 3)
-        #expect(
-            open.hasOpen(from: .members, among: 0...) && !open.hasOpen(from: .programs, among: 0...)
-        )
+        #expect(open.sources(aged: any) == [.service("web"), .service("files")])
+        #expect(open.sources(aged: Duration.seconds(3_600)...) == [])
         held.removeFirst()
-        #expect(!open.hasEarlier && open.hasOpen(.change, among: ...last))
-        held[0].ticket.becomeTransfer()
-        #expect(!open.hasOpen(.change, among: 0...) && open.hasOpen(among: ...last))
-        held.removeFirst()
-        #expect(!open.hasOpen(among: ...last) && open.hasOpen(among: last...))
+        #expect(!open.hasEarlier && open.sources(of: .change, aged: any) == [.service("web")])
         held = []
         #expect(open.count == 0)
     }

@@ -42,18 +42,14 @@ package struct StopSettings: Sendable {
 ///
 /// 1. Announce the stop, and serve as usual until the requests that were open have ended. A node
 ///    that retires then hands its jobs over.
-/// 2. Let new connections wait in their sockets, and finish the requests that came meanwhile. If
-///    one of them turns out to be a long transfer, serve as usual again until it has ended.
+/// 2. Let new connections wait in their sockets, and finish the requests that came meanwhile; see
+///    `StopPause`.
 /// 3. Close the listeners, and end at once what has no end: polls, streams and idle connections.
 /// 4. Send the last events and replies, and give back the jobs that have found no worker.
 ///
 /// For example, with a download of 20 s open, visitors are served for these 20 s, and then wait for
 /// some milliseconds of step 2 and for the start of the next process.
 struct NodeStop {
-    private typealias Source = OpenRequests.Source
-
-    /// How long new connections wait for a transfer in step 2; it doubles with each further try.
-    private static let firstPause: Duration = .seconds(2)
     /// The time for a request that comes at the last moment, also with a shorter grace.
     private static let leastGrace: Duration = .seconds(1)
     /// How long the last responses and replies may take on their way.
@@ -78,14 +74,18 @@ struct NodeStop {
         let end: ContinuousClock.Instant = .now + (hasLeft ? .zero : settings.grace)
         await finishOpenRequests(until: end)
         await announcement
-        var isIdle: Bool = false
+        let pause = StopPause(
+            ending: settings.ending,
+            grace: grace,
+            listeners: listeners,
+            access: node.access
+        )
+        var readsEnd: ContinuousClock.Instant = .now + pause.limit
         if !hasLeft {
             if settings.ending == .leave { await node.queues.leave(whenAdvancing: settings.extend) }
             await node.queues.stepDown()
-            isIdle = await pauseUntilIdle(until: end)
+            readsEnd = await pause.run(until: end)
         }
-        // A connection from before the pause may bring a request at any moment; it gets its time.
-        let firstNew: Int = isIdle ? 0 : open.last + 1
         if .now >= end, case let count = open.count, count > 0 {
             core.logger.warning(
                 "requests are still open after --shutdown-timeout",
@@ -93,7 +93,7 @@ struct NodeStop {
             )
         }
         if settings.ending == .stop { await finishMessages() }
-        await closeListeners(grace: hasLeft ? .zero : settings.shortGrace, finishing: firstNew...)
+        await closeListeners(grace: hasLeft ? .zero : settings.shortGrace, readsEnd: readsEnd)
         await node.messages.finishEvents()
         await node.queues.finishLeases()
         await node.access.node.finishCalls(within: Self.flushTime)
@@ -134,56 +134,6 @@ struct NodeStop {
         await quiet.wait { core.server.statistics.connectionsOpen == 0 }
     }
 
-    // MARK: Pausing
-
-    /// Returns false if a request has used up its time.
-    private func pauseUntilIdle(until end: ContinuousClock.Instant) async -> Bool {
-        var limit: Duration = min(Self.firstPause, grace)
-        while .now < end {
-            if await drainAll(atMost: limit) { return true }
-            let last: Int = open.last
-            for source in Source.allCases { await setPaused(false, source) }
-            await end.wait { !open.hasOpen(among: ...last) }
-            limit *= 2
-        }
-        // What is open after this pause is cut. Slow requests that keep coming get the time that
-        // their like has needed; a lone download gets no more than before.
-        limit = min(grace, max(Self.firstPause, open.longest * 1.25))
-        var isIdle: Bool = true
-        for source in Source.allCases where await !drain(source, atMost: limit) { isIdle = false }
-        return isIdle
-    }
-
-    /// Pauses one source after the other; returns false as soon as a request does not end in time.
-    private func drainAll(atMost limit: Duration) async -> Bool {
-        for source in Source.allCases where await !drain(source, atMost: limit) { return false }
-        return true
-    }
-
-    /// Pauses a source, and returns whether its requests have ended; `limit` is for its transfers.
-    private func drain(_ source: Source, atMost limit: Duration) async -> Bool {
-        await setPaused(true, source)
-        let start: ContinuousClock.Instant = .now
-        // A change may wait for a program's next request, so it must not keep programs out.
-        if source != .programs {
-            await (start + grace).wait { !open.hasOpen(.change, from: source, among: 0...) }
-        }
-        await (start + limit).wait { !open.hasOpen(from: source, among: 0...) }
-        return !open.hasOpen(from: source, among: 0...)
-    }
-
-    private func setPaused(_ isPaused: Bool, _ source: Source) async {
-        switch source {
-        case .members:
-            guard isPaused else { return await node.access.node.acceptCalls { _ in false } }
-            await node.access.node.refuseCalls(settings.ending)
-        case .visitors, .programs:
-            for server in servers(where: { ($0 == .visitors) == (source == .visitors) }) {
-                await server.pauseAccepting(isPaused)
-            }
-        }
-    }
-
     // MARK: Closing
 
     /// Gives readers the messages that are confirmed, and refuses those that a reader would miss.
@@ -197,14 +147,13 @@ struct NodeStop {
 
     /// `apiGrace` is for the requests that the node itself answers.
     ///
-    /// Of the others, those with one of the `numbers` are finished.
-    private func closeListeners(grace apiGrace: Duration, finishing numbers: PartialRangeFrom<Int>)
-        async
-    {
+    /// A connection from before the pause may bring a request at any moment; it gets its time.
+    private func closeListeners(grace apiGrace: Duration, readsEnd: ContinuousClock.Instant) async {
         let start: ContinuousClock.Instant = .now
-        let transfersEnd: ContinuousClock.Instant = start + min(Self.firstPause, grace)
-        let isFinished: @Sendable () -> Bool = { [open] in
-            !open.hasOpen(.now < transfersEnd ? nil : .change, among: numbers)
+        let isFinished: @Sendable () -> Bool = { [open, grace] in
+            let readTime: Duration = .now < readsEnd ? grace : Self.flushTime
+            return open.sources(of: .change, aged: ..<grace).isEmpty
+                && open.sources(of: .read, aged: ..<readTime).isEmpty
         }
         let all: [Server] = servers { _ in true }
         if settings.ending == .leave { core.sockets.releaseAll() }
@@ -219,7 +168,9 @@ struct NodeStop {
             server.beginShutdown(grace: Self.flushTime)
         }
         // A doctor's run, or a poll at another member, would keep all other clients out.
-        await min(transfersEnd, start + apiGrace).wait { all.allSatisfy(\.hasEnded) }
+        await min(max(readsEnd, start + Self.flushTime), start + apiGrace).wait {
+            all.allSatisfy(\.hasEnded)
+        }
         for server in all {
             server.endReads()
         }

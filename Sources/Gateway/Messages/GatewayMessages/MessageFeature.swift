@@ -102,7 +102,7 @@ package final class MessageFeature: NodeFeature {
 
     /// Has an application answer the call of another member.
     package func askWorker(_ request: CallRequest) async throws(CallError) -> [UInt8] {
-        try await access.openRequests.counting(.change, from: .members) {
+        try await access.openRequests.counting(.change, from: .method(request.method)) {
             () async throws(CallError) in try await calls.answer(request)
         }
     }

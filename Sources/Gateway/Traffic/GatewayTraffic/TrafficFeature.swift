@@ -5,8 +5,10 @@ package import GatewayCluster
 package import GatewayRequests
 package import HTTPServer
 package import Logging
+package import Memberlist
 package import Messaging
 package import Reactor
+import ServiceRouting
 import TextForms
 
 /// A node's part in the requests and connections to applications, from its start to its stop.
@@ -146,6 +148,15 @@ package final class TrafficFeature: NodeFeature {
 
     /// Takes the instances out, and waits until the members have heard that.
     package func drain(for ending: MemberEnding) async { await services.drain(for: ending) }
+
+    /// Where a stop counts a member's call.
+    package static func source(of call: IncomingCall) -> OpenRequests.Source {
+        switch PeerMethod(rawValue: call.method) {
+        case .service: .service(ServiceCall(call.body)?.target.service.text ?? "")
+        case .proxy: .service(ServiceName.upstream.text)
+        default: .method(call.method)
+        }
+    }
 
     /// Waits for the exchanges that are under way on forwarded connections.
     package func finishForwards(within limit: Duration) async {

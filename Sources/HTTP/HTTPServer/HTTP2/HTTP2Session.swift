@@ -82,7 +82,13 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
         self.connection = connection
         responder = StreamResponder(connection, socket, server)
         permits = StreamPermits(of: socket.peer, in: server.context.quota)
-        source = RequestSource(socket.peer, isSecure: true, isHTTP2: true, isProxied: true)
+        source = RequestSource(
+            socket.peer,
+            at: server.context.id,
+            isSecure: true,
+            isHTTP2: true,
+            isProxied: true
+        )
         lastWrite = server.loop.now
         lastStream = lastWrite
         // A small response must not wait behind megabytes of a download in the system's buffer.

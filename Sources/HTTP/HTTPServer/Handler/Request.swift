@@ -81,6 +81,8 @@ package struct Request: Sendable {
 
     package var isSecure: Bool { source.isSecure }
     package var isHTTP2: Bool { source.isHTTP2 }
+    /// The `Server.id` of the listener; `nil` for a request from within the process.
+    package var listener: ObjectIdentifier? { source.listener }
 }
 
 /// What the requests of one connection know about it.
@@ -88,16 +90,19 @@ final class RequestSource: Sendable {
     let address: SocketAddress
     let isSecure: Bool
     let isHTTP2: Bool
+    let listener: ObjectIdentifier?
     private let writtenHost: String?
 
     /// With `isProxied`, each request needs `host`, which is then written once.
     init(
         _ address: SocketAddress,
+        at listener: ObjectIdentifier? = nil,
         isSecure: Bool = false,
         isHTTP2: Bool = false,
         isProxied: Bool = false
     ) {
         self.address = address
+        self.listener = listener
         self.isSecure = isSecure
         self.isHTTP2 = isHTTP2
         writtenHost = isProxied ? Self.host(of: address) : nil

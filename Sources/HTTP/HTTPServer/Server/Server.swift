@@ -91,6 +91,9 @@ package final class Server: Sendable {
         }
     }
 
+    /// Tells this server from the others of the process; see `Request.listener`.
+    package var id: ObjectIdentifier { context.id }
+
     package var speaksTLS: Bool { context.identity != nil }
 
     /// The certificate that new connections are shown; `nil` without TLS.
@@ -230,6 +233,8 @@ struct ServerContext: Sendable {
     let quota: any ConnectionQuota
     /// `nil` if the server speaks no TLS.
     let identity: CurrentIdentity?
+
+    var id: ObjectIdentifier { ObjectIdentifier(counters) }
 
     init(_ settings: ServerSettings, router: Router, logger: Logger) {
         self.settings = settings

@@ -325,6 +325,7 @@ final class Session: ServedConnection, DeadlineHandler {
         if let knownSource { return knownSource }
         let source = RequestSource(
             socket.peer,
+            at: server.context.id,
             isSecure: socket.isSecure,
             isProxied: server.sole != nil
         )

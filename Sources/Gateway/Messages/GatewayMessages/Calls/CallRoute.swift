@@ -48,10 +48,13 @@ struct CallRoute: Sendable {
             fields.nameMember(member)
         }
         return .task(.node(after: timeout, cancelsWork: true)) {
-            [fields] () async throws(Problem) in
+            [fields, listener = request.listener] () async throws(Problem) in
             var response: Response
             do throws(Problem) {
-                response = Response(fields: fields, body: try await reply(to: outgoing))
+                response = Response(
+                    fields: fields,
+                    body: try await reply(to: outgoing, at: listener)
+                )
             } catch {
                 response = error.response
             }
@@ -60,10 +63,11 @@ struct CallRoute: Sendable {
         }
     }
 
-    private func reply(to outgoing: OutgoingCall) async throws(Problem) -> [UInt8] {
+    private func reply(to outgoing: OutgoingCall, at listener: ObjectIdentifier?)
+        async throws(Problem) -> [UInt8]
+    {
         do throws(CallError) {
-            // As a change, a call to a frozen member would keep visitors out of a stopping node.
-            return try await access.openRequests.counting(.transfer, from: .programs) {
+            return try await access.openRequests.counting(.change, from: .listener(listener)) {
                 () async throws(CallError) in
                 try await outgoing.reply(atMost: broker.bodyLimit, by: access.node.call)
             }

@@ -4,19 +4,24 @@ import Synchronization
 
 /// The requests and calls that have an end of their own, and that a stopping node waits for.
 ///
-/// Until the stop they are only counted, which takes no lock. From then on each has a number, so
-/// that the stop can wait for those that are open at one moment while new ones keep coming.
+/// Until the stop they are only counted, which takes no lock. From then on each is listed, so
+/// that the stop can tell where slow ones come in.
 package final class OpenRequests: Sendable {
     package enum Kind: Sendable {
-        /// May be taking effect, so that its client could not tell what a cut has left.
+        /// May be taking effect, so that its client cannot repeat it after a cut.
         case change
-        /// Reads or moves bytes, perhaps for long; its client can begin again after a cut.
-        case transfer
+        /// GET or HEAD, whose client can begin again after a cut.
+        case read
     }
 
-    /// Who has brought a request, from the outside in: one may need the listeners of the next.
-    package enum Source: CaseIterable, Sendable {
-        case visitors, members, programs
+    /// Where a request has come in; a stop can pause each of these alone.
+    package enum Source: Hashable, Sendable {
+        /// The HTTP listener with this `Server.id`.
+        case listener(ObjectIdentifier?)
+        /// Other members' requests to the instances of this service.
+        case service(String)
+        /// Other members' calls of this method.
+        case method(String)
     }
 
     /// Counts one request for as long as it exists.
@@ -30,19 +35,12 @@ package final class OpenRequests: Sendable {
                 requests.earlier.subtract(1, ordering: .sequentiallyConsistent)
                 return
             }
-            requests.later.withLock { later in
-                guard let entry = later.open.removeValue(forKey: number) else { return }
-                later.longest = max(later.longest, .now - entry.start)
-            }
-        }
-
-        package func becomeTransfer() {
-            if let number { requests.later.withLock { $0.open[number]?.kind = .transfer } }
+            requests.later.withLock { $0.open[number] = nil }
         }
     }
 
     private struct Entry: Sendable {
-        var kind: Kind
+        let kind: Kind
         let source: Source
         let start: ContinuousClock.Instant = .now
     }
@@ -50,7 +48,6 @@ package final class OpenRequests: Sendable {
     private struct Later: Sendable {
         var last: Int = 0
         var open: [Int: Entry] = [:]
-        var longest: Duration = .zero
     }
 
     private let isStopping = Atomic<Bool>(false)
@@ -59,16 +56,17 @@ package final class OpenRequests: Sendable {
 
     package init() {}
 
-    package func add(_ kind: Kind, from source: Source) -> Ticket {
+    package func add(_ kind: Kind, from source: @autoclosure () -> Source) -> Ticket {
         // Counted first: the stop either sees the request, or the request sees the stop.
         earlier.add(1, ordering: .sequentiallyConsistent)
         guard isStopping.load(ordering: .sequentiallyConsistent) else {
             return Ticket(requests: self, number: nil)
         }
         defer { earlier.subtract(1, ordering: .sequentiallyConsistent) }
+        let entry = Entry(kind: kind, source: source())
         let number: Int = later.withLock { later in
             later.last += 1
-            later.open[later.last] = Entry(kind: kind, source: source)
+            later.open[later.last] = entry
             return later.last
         }
         return Ticket(requests: self, number: number)
@@ -95,23 +93,18 @@ package final class OpenRequests: Sendable {
 
     package var count: Int { earlier.load(ordering: .relaxed) + later.withLock(\.open.count) }
 
-    /// The number of the newest request since the stop began; the first has 1.
-    package var last: Int { later.withLock(\.last) }
-
-    /// The time of the slowest request that has begun and ended since the stop began.
-    package var longest: Duration { later.withLock(\.longest) }
-
-    /// Whether a request with one of these numbers is open; `nil` stands for any kind or source.
-    package func hasOpen(
-        _ kind: Kind? = nil,
-        from source: Source? = nil,
-        among numbers: some RangeExpression<Int>
-    ) -> Bool {
-        later.withLock { later in
-            later.open.contains { number, entry in
-                numbers.contains(number) && (kind ?? entry.kind) == entry.kind
-                    && (source ?? entry.source) == entry.source
+    /// The sources of the requests that have come during the stop, and are still open.
+    ///
+    /// - `age`: for how long they have been open.
+    package func sources(of kind: Kind? = nil, aged age: some RangeExpression<Duration>) -> Set<
+        Source
+    > {
+        let now: ContinuousClock.Instant = .now
+        return later.withLock { later in
+            let found = later.open.values.lazy.filter {
+                (kind ?? $0.kind) == $0.kind && age.contains(now - $0.start)
             }
+            return Set(found.map(\.source))
         }
     }
 }

@@ -55,7 +55,7 @@ struct Ingress: ~Copyable {
         of proxy: RequestProxy
     ) {
         let method: HTTPMethod = request.method
-        ticket = proxy.openRequests.add(method, from: entrance.site == nil ? .programs : .visitors)
+        ticket = proxy.openRequests.add(method, from: .listener(request.listener))
         let kind: AttemptHistory.Method =
             switch method {
             case .put, .delete: .idempotent

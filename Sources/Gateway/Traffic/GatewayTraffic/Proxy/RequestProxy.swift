@@ -119,7 +119,9 @@ final class RequestProxy: Sendable {
         key: Affinity?,
         _ outcome: RequestOutcome
     ) -> BufferedUpload {
-        BufferedUpload(after: request.fields, site.policy, within: uploads, among: openRequests) {
+        let ticket = openRequests.add(request.method, from: .listener(request.listener))
+        return BufferedUpload(after: request.fields, site.policy, within: uploads, holding: ticket)
+        {
             [self] upload in
             guard case .collected(let length, let wanted) = upload else {
                 noteFailure(upload.ending(outcome), of: request, at: site)
@@ -166,6 +168,7 @@ final class RequestProxy: Sendable {
     {
         let response: Response = site?.response(for: problem, to: request) ?? problem.response
         var outcome: RequestOutcome = begun
+        outcome.isChange = request.method.isChange
         outcome.status = Int(response.status.code)
         outcome.fail(with: problem)
         noteFailure(outcome, of: request, at: site)

@@ -23,11 +23,11 @@ final class PendingLogin: ClientListener {
     private var ticket: OpenRequests.Ticket?
 
     init(
-        among requests: OpenRequests,
+        holding ticket: consuming OpenRequests.Ticket,
         check: @escaping Check,
         then proceed: @escaping (PasswordGate.Verdict) -> StreamedReply
     ) {
-        ticket = requests.add(.transfer, from: .visitors)
+        self.ticket = consume ticket
         self.check = check
         self.proceed = proceed
     }

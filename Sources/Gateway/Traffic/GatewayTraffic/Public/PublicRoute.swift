@@ -2,6 +2,7 @@
 
 import Determinism
 import GatewayCluster
+import GatewayRequests
 import HTTP1
 import HTTPServer
 import Reactor
@@ -240,7 +241,7 @@ final class PublicRoute: Sendable {
             return proceed(verdict)
         }
         let login = PendingLogin(
-            among: proxy.access.openRequests,
+            holding: proxy.openRequests.add(request.method, from: .listener(request.listener)),
             check: { [passwords] in
                 passwords.check(request.fields, of: source, in: file, later: $0)
             },

@@ -80,13 +80,13 @@ final class BufferedUpload: ClientListener {
         after head: HeaderFields,
         _ policy: SitePolicy = .standard,
         within budget: Budget,
-        among requests: OpenRequests,
+        holding ticket: consuming OpenRequests.Ticket,
         whenOver: @escaping (Outcome) -> (any ClientListener)?
     ) {
         self.head = head
         self.policy = policy
         self.budget = budget
-        ticket = requests.add(.transfer, from: .visitors)
+        self.ticket = consume ticket
         self.whenOver = whenOver
     }
 

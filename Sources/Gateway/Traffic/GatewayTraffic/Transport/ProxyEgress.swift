@@ -118,7 +118,7 @@ final class ProxyEgress: Client, TurnHandler {
     }
 
     private func open(_ head: Head) {
-        ticket = openRequests.add(head.method, from: .members)
+        ticket = openRequests.add(head.method, from: .service(target.service.text))
         client = StreamEnding.Client(of: head)
         do throws(ProxyRefusal) {
             let use: ApplicationUse = try applications.use(target, for: caller)

@@ -38,10 +38,10 @@ enum StreamEnding: Equatable, Sendable {
 
 extension OpenRequests {
     /// Counts a request to an application.
-    func add(_ method: HTTPMethod, from source: Source) -> Ticket {
+    func add(_ method: HTTPMethod, from source: @autoclosure () -> Source) -> Ticket {
         switch method {
-        case .get, .head: add(.transfer, from: source)
-        default: add(.change, from: source)
+        case .get, .head: add(.read, from: source())
+        default: add(.change, from: source())
         }
     }
 }
@@ -52,6 +52,5 @@ extension OpenRequests.Ticket? {
         if response.isStream, StreamEnding(response.status, response.fields, to: client) != nil {
             self = nil
         }
-        self?.becomeTransfer()
     }
 }
