@@ -36,6 +36,9 @@ ALL = LISTENERS | SERVICES
 RESTART, KILL = "systemctl restart --no-block pingd", "systemctl kill --signal KILL pingd"
 # While this file exists, systemd starts no pingd. So no outcome depends on the time of a start.
 GATE = "/etc/pingd/gate"
+UNIX_SOCKET = "/run/pingd/api.sock"
+ASK_AS_NGINX = ("setpriv --reuid www-data --regid www-data --clear-groups "
+                f"curl -fsS --unix-socket {UNIX_SOCKET} http://localhost/members")
 TOKEN = "token-that-may-do-all-0123456789"
 # Until a port has closed, or a request has been refused; and until a port counts as silent.
 CLOSE_SECONDS, REFUSAL_SECONDS, SILENCE_SECONDS = 15, 0.5, 2
@@ -54,6 +57,14 @@ def prepare(machine: Machine) -> None:
 
 def clean_up(machine: Machine) -> None:
     machine.host.run(f"rm -f {GATE}; systemctl stop pingd.socket pingd")
+    change_unit(machine)
+
+
+def change_unit(machine: Machine, *lines: str) -> None:
+    """Replaces an operator's drop-in."""
+    drop_in = machine.host.root / "etc/systemd/system/pingd.service.d/own.conf"
+    drop_in.write_text("\n".join(["[Service]", *lines, ""]))
+    machine.host.run("systemctl daemon-reload")
 
 
 def apply(machine: Machine, settings: Settings, verb: str = "restart") -> None:
@@ -189,12 +200,19 @@ def change_to_loopback_takes_effect(machine: Machine) -> None:
 
 
 def unix_socket_outlasts_a_restart(machine: Machine) -> None:
-    path = "/run/pingd/api.sock"
-    apply(machine, {"http": f"unix:{path}"})
-    request = partial(machine.host.run, f"curl -fsS --unix-socket {path} http://localhost/members")
+    change_unit(machine, "User=www-data", "DynamicUser=no", "RuntimeDirectoryPreserve=restart")
+    apply(machine, {"http": f"unix:{UNIX_SOCKET}"})
+    request = partial(machine.host.run, ASK_AS_NGINX)
     for command in RESTART, KILL:
         expect_waiting(machine, command, {"API": request})
         request()
+
+
+def unix_socket_is_reached_by_the_user_of_the_unit(machine: Machine) -> None:
+    change_unit(machine, "User=www-data")
+    for _ in range(2):
+        apply(machine, {"http": f"unix:{UNIX_SOCKET}"})
+        machine.host.run(ASK_AS_NGINX)
 
 
 def socket_unit_starts_the_node(machine: Machine) -> None:
@@ -269,6 +287,7 @@ SCENARIOS = [
     gossip_port_refuses_while_the_process_is_away, stop_refuses_clients,
     wrong_setting_leaves_no_open_port, removed_listeners_close_at_a_restart,
     reload_closes_and_stores_forwards, change_to_loopback_takes_effect,
-    unix_socket_outlasts_a_restart, socket_unit_starts_the_node,
+    unix_socket_outlasts_a_restart, unix_socket_is_reached_by_the_user_of_the_unit,
+    socket_unit_starts_the_node,
     socket_unit_works_with_the_address_of_the_guide, going_back_exposes_nothing,
 ]
