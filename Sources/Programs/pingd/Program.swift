@@ -97,7 +97,8 @@ enum Program {
         for variable in configuration.given.mistypedVariables {
             StandardError.say("unknown variable \(variable.name); did you mean \(variable.meant)?")
         }
-        try StandardOutput.write(configuration.report())
+        let isInUnit: Bool = ListenerStore.capacity(in: environment) > 0
+        try StandardOutput.write(configuration.report(isInUnit: isInUnit))
     }
 
     private static func run(

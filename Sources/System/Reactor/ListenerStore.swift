@@ -77,7 +77,12 @@ package final class ListenerStore: Sendable {
     /// Reads `NOTIFY_SOCKET` and `FDSTORE`; without them, no socket is stored.
     package init(_ environment: [String: String] = [:]) {
         manager = NotificationSocket(environment)
-        capacity = manager == nil ? 0 : environment["FDSTORE"].flatMap { Int($0) } ?? 0
+        capacity = manager == nil ? 0 : Self.capacity(in: environment)
+    }
+
+    /// The size of the store that the unit names, also to the commands before its main process.
+    package static func capacity(in environment: [String: String]) -> Int {
+        environment["FDSTORE"].flatMap { Int($0) } ?? 0
     }
 
     // MARK: The start

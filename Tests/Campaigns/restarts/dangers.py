@@ -39,6 +39,7 @@ GATE = "/etc/pingd/gate"
 UNIX_SOCKET = "/run/pingd/api.sock"
 ASK_AS_NGINX = ("setpriv --reuid www-data --regid www-data --clear-groups "
                 f"curl -fsS --unix-socket {UNIX_SOCKET} http://localhost/members")
+CHECK = "/usr/bin/pingd --config /etc/pingd/pingd.yaml --check-config"
 TOKEN = "token-that-may-do-all-0123456789"
 # Until a port has closed, or a request has been refused; and until a port counts as silent.
 CLOSE_SECONDS, REFUSAL_SECONDS, SILENCE_SECONDS = 15, 0.5, 2
@@ -174,6 +175,15 @@ def wrong_setting_leaves_no_open_port(machine: Machine) -> None:
     expect_service(REQUESTS)
 
 
+def check_before_the_start_lets_the_node_return(machine: Machine) -> None:
+    change_unit(machine, f"ExecStartPre={CHECK}")
+    apply(machine, ALL)
+    if "(pingd) has" not in (report := machine.host.run(CHECK)) or "(systemd)" in report:
+        raise Broken(f"the check does not name the running node: {report[:400]}")
+    for command in RESTART, KILL:
+        expect_waiting(machine, command, REQUESTS)
+
+
 def removed_listeners_close_at_a_restart(machine: Machine) -> None:
     apply(machine, ALL)
     apply(machine, SERVICES)
@@ -285,7 +295,8 @@ def going_back_exposes_nothing(machine: Machine) -> None:
 SCENARIOS = [
     clients_wait_during_a_restart, clients_wait_after_a_kill, clients_wait_with_several_threads,
     gossip_port_refuses_while_the_process_is_away, stop_refuses_clients,
-    wrong_setting_leaves_no_open_port, removed_listeners_close_at_a_restart,
+    wrong_setting_leaves_no_open_port, check_before_the_start_lets_the_node_return,
+    removed_listeners_close_at_a_restart,
     reload_closes_and_stores_forwards, change_to_loopback_takes_effect,
     unix_socket_outlasts_a_restart, unix_socket_is_reached_by_the_user_of_the_unit,
     socket_unit_starts_the_node,

@@ -42,6 +42,25 @@ import Testing
         }
     }
 
+    @Test func `before a unit's start, a port that systemd may keep is no fault`() throws {
+        let listener = try ListeningSocket.bind(to: try loopback())
+        let address = "\(listener.address)"
+        for (flags, status) in [
+            (["--http", address], 0), (["--dns", address], 0), (["--forward", address + "=db"], 0),
+            (["--bind", address], 78),
+        ] {
+            let outcome = try TestProgram("pingd").run(
+                ["--name", "n", "--check-config"] + flags,
+                environment: [
+                    "PINGD_BIND": "127.0.0.1:0", "PINGD_HTTP": "127.0.0.1:0", "FDSTORE": "8",
+                ]
+            )
+            #expect(outcome.status == status, "\(flags): \(outcome.errors)")
+            #expect(outcome.output.contains("# \(address) is in use; systemd may") == (status == 0))
+        }
+        withExtendedLifetime(listener) {}
+    }
+
     @Test func `a port of DNS that another program has is found, by the start too`() throws {
         let datagrams = try DatagramSocket(bindingTo: try loopback())
         let flags = ["--dns", "\(datagrams.address)", "--bind", "127.0.0.1:0", "--http", ":0"]

@@ -12,8 +12,8 @@ extension Configuration {
     /// comes from; secrets are hidden.
     ///
     /// Throws what would end a start on this machine.
-    func report() throws(StartFailure) -> String {
-        let remarks = try StartCheck.run(self).map { "# " + $0 }
+    func report(isInUnit: Bool) throws(StartFailure) -> String {
+        let remarks = try StartCheck.run(self, isInUnit: isInUnit).map { "# " + $0 }
         let lines = Setting.all.map { setting in
             let value = given[setting.name].map { text(of: setting, $0.texts) }
             let line = "\(setting.name): " + (value ?? setting.text(self))

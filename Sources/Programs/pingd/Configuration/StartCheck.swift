@@ -13,9 +13,21 @@ import TextForms
 ///
 /// Nothing is created, locked or sent. A node that runs with the same settings is no obstacle.
 enum StartCheck {
+    /// - `isInUnit`: whether this is a step of a unit that keeps the former process's listeners.
     /// - Returns: a sentence for each address that a running node has.
-    static func run(_ configuration: Configuration) throws(StartFailure) -> [String] {
+    static func run(_ configuration: Configuration, isInUnit: Bool) throws(StartFailure) -> [String]
+    {
         var remarks: [String] = []
+        func isOwn(_ address: AddressText) -> Bool {
+            if let node = RunningNode(on: address.port) {
+                remarks.append("\(node) has \(address) now.")
+                return true
+            }
+            // The unit's user cannot see whether systemd has the port, and the start will tell.
+            guard isInUnit, ListenCheck.failure(address) == EADDRINUSE else { return false }
+            remarks.append("\(address) is in use; systemd may be keeping it for this node.")
+            return true
+        }
         let bind = configuration.bind
         // The port by which a running pingd with these settings is found; 0 if there is no such.
         let port: UInt16 =
@@ -33,18 +45,11 @@ enum StartCheck {
             }
         }
         for (role, listener) in configuration.listeners {
-            if case .tcp(let address) = listener, let node = RunningNode(on: address.port) {
-                remarks.append("\(node) has \(address) now.")
-            } else {
-                try ListenCheck.check(listener, of: role)
-            }
+            if case .tcp(let address) = listener, isOwn(address) { continue }
+            try ListenCheck.check(listener, of: role)
         }
-        if let address = configuration.dnsAddress, let node = RunningNode(on: address.port) {
-            remarks.append("\(node) has \(address) now.")
-        } else {
-            try configuration.checkDNS()
-        }
-        try configuration.checkForwards { RunningNode(on: $0.port) != nil }
+        if configuration.dnsAddress.map(isOwn) != true { try configuration.checkDNS() }
+        try configuration.checkForwards { isOwn(AddressText($0)) }
         if let directory = configuration.dataDirectory {
             do throws(JournalError) {
                 try checkDirectory(directory)
@@ -120,9 +125,10 @@ struct RunningNode: CustomStringConvertible {
         let owners = port == 0 ? [:] : Self.sockets(on: port)
         guard !owners.isEmpty else { return nil }
         let own = Self.program(getpid())
-        for process in Self.names(in: "/proc")?.compactMap({ Int32($0) }) ?? [] {
-            let program = Self.program(process)
-            guard process != getpid(), program == own || program == "systemd" else { continue }
+        let all: [(process: Int32, program: String)] = (Self.names(in: "/proc") ?? [])
+            .compactMap { Int32($0) }.filter { $0 != getpid() }.map { ($0, Self.program($0)) }
+        // systemd has copies of a running node's sockets, so it comes last.
+        for (process, program) in all.filter({ $1 == own }) + all.filter({ $1 == "systemd" }) {
             if let sockets = Self.sockets(of: process) {
                 guard sockets.contains(where: { owners[$0] != nil }) else { continue }
                 description = "Process \(process) (\(program))"
