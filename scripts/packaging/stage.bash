@@ -54,11 +54,11 @@ stage_program() {
 }
 
 # stage_units FOLDER PREFIX SETTINGS: the service, which runs PREFIX/bin/pingd with the file of
-# settings, and its socket.
+# settings, the unit that repeats its start, and its socket.
 stage_units() {
     local unit
     mkdir -p "$1"
-    for unit in pingd.service pingd.socket; do
+    for unit in pingd.service pingd-retry.service pingd.socket; do
         sed -e "s,/usr/bin,$2/bin,g" -e "s,/etc/pingd/pingd.yaml,$3,g" \
             "scripts/packaging/$unit" > "$1/$unit"
         chmod 644 "$1/$unit"

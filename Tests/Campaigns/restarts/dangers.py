@@ -175,6 +175,36 @@ def wrong_setting_leaves_no_open_port(machine: Machine) -> None:
     expect_service(REQUESTS)
 
 
+def step_that_fails_before_pingd_refuses_until_it_is_mended(machine: Machine) -> None:
+    late = "/etc/pingd/late"
+    for line, repair in ((f"LoadCredential=late:{late}", f"touch {late}"),
+                         (f"EnvironmentFile={late}", f"touch {late}"),
+                         (f"ExecStartPre=test -e {late}", f"touch {late}"),
+                         ("SupplementaryGroups=late", "groupadd --system late")):
+        change_unit(machine)
+        apply(machine, ALL)
+        machine.host.run(f"rm -f {late}")
+        change_unit(machine, line)
+        if machine.host.attempt("systemctl restart pingd").returncode == 0:
+            raise Broken(f"pingd starts with {line}")
+        expect_ports()
+        machine.host.run(repair)
+        expect(f"a start with {line}", lambda: shown(machine, "SubState") == "running")
+        expect_service(REQUESTS)
+
+
+def stop_ends_the_starts_that_fail(machine: Machine) -> None:
+    change_unit(machine, "ExecStartPre=false")
+    machine.host.attempt("systemctl start pingd")
+    expect("the starts to be repeated", lambda: is_retrying(machine))
+    machine.host.run("systemctl stop pingd")
+    expect("the starts to end", lambda: not is_retrying(machine))
+
+
+def is_retrying(machine: Machine) -> bool:
+    return machine.host.attempt("systemctl is-active pingd-retry").returncode == 0
+
+
 def check_before_the_start_lets_the_node_return(machine: Machine) -> None:
     change_unit(machine, f"ExecStartPre={CHECK}")
     apply(machine, ALL)
@@ -296,6 +326,7 @@ SCENARIOS = [
     clients_wait_during_a_restart, clients_wait_after_a_kill, clients_wait_with_several_threads,
     gossip_port_refuses_while_the_process_is_away, stop_refuses_clients,
     wrong_setting_leaves_no_open_port, check_before_the_start_lets_the_node_return,
+    step_that_fails_before_pingd_refuses_until_it_is_mended, stop_ends_the_starts_that_fail,
     removed_listeners_close_at_a_restart,
     reload_closes_and_stores_forwards, change_to_loopback_takes_effect,
     unix_socket_outlasts_a_restart, unix_socket_is_reached_by_the_user_of_the_unit,

@@ -11,7 +11,7 @@ install_pingd() {
     former=$(readlink /usr/bin/pingd || true)
     ln -sf "$(realpath /srv/programs/pingd)" /usr/bin/pingd
     install -m 644 "$(realpath /srv/programs/pingd).service" /usr/lib/systemd/system/pingd.service
-    install -m 644 /srv/packaging/pingd.socket /usr/lib/systemd/system
+    install -m 644 /srv/packaging/{pingd.socket,pingd-retry.service} /usr/lib/systemd/system
     install -D -m 644 -t /usr/share/pingd /srv/packaging/pingd.rules.yml
     mkdir -p /etc/pingd
     rm -f /usr/sbin/policy-rc.d

@@ -4,6 +4,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import pingd
+
 /// What is installed beside the program fits the program.
 @Suite(.scoped) struct ShippedFilesTests {
     private static let packaging = Repository.file("scripts/packaging")
@@ -34,7 +36,14 @@ import Testing
         #expect(sections.count == 2)
         // systemd looks for the limit of starts in the first section only.
         #expect(sections.first?.contains("StartLimitIntervalSec=0") == true)
-        #expect(sections.last?.contains("Restart=on-failure") == true)
+        #expect(sections.last?.contains("Restart=on-abort") == true)
+        let repeated = try #require(
+            sections.last?.first { $0.hasPrefix("RestartForceExitStatus=") }
+        )
+        .split { $0 == "=" || $0 == " " }
+        for exit in (1...255).compactMap(DaemonExit.init) {
+            #expect(repeated.contains("\(exit.rawValue)") == (exit != .nameTaken), "\(exit)")
+        }
         let exceptions = sections.last?.filter { $0.hasPrefix("RestartPreventExitStatus=") }
         #expect(exceptions == ["RestartPreventExitStatus=77"])
     }

@@ -105,7 +105,7 @@ extension RealPrograms {
                 "share/man/man1/pingd.1.gz", "share/man/man1/pingctl-members.1.gz",
                 "share/bash-completion/completions/pingd", "share/zsh/site-functions/_pingd",
                 "share/fish/vendor_completions.d/pingd.fish", "lib/systemd/system/pingd.socket",
-                "share/pingd/pingd.rules.yml",
+                "lib/systemd/system/pingd-retry.service", "share/pingd/pingd.rules.yml",
             ] {
                 #expect(files.contains(file), "there is no \(file)")
             }

@@ -12,7 +12,8 @@ extension RealPrograms {
 
         @Test func `systemd accepts the units`() throws {
             let folder = try Temporary.folder().path
-            for unit in ["pingd.service", "pingd.socket"] {
+            let units = ["pingd.service", "pingd-retry.service", "pingd.socket"]
+            for unit in units {
                 // The program is not installed here, and systemd looks whether it is there.
                 let text = try String(
                     contentsOf: Self.packaging.appendingPathComponent(unit),
@@ -21,9 +22,7 @@ extension RealPrograms {
                 try text.write(toFile: "\(folder)/\(unit)", atomically: true, encoding: .utf8)
             }
             let verified = try TestProgram(installed: "systemd-analyze").run(
-                [
-                    "verify", "\(folder)/pingd.service", "\(folder)/pingd.socket",
-                ]
+                ["verify"] + units.map { "\(folder)/\($0)" }
             )
             #expect(verified.status == 0)
             #expect(verified.errors == "")
