@@ -315,11 +315,21 @@ struct Daemon: Sendable {
         supervisor.stopping(ending == .stop ? "stopping" : "leaving the cluster")
         // Requests that come during the stop, and those of its last moment, get the grace too.
         let delay: Duration = gateway.traffic?.visitorDelay ?? .zero
-        let time: Duration = delay + grace * 6 + Self.leaveTimeout * 4
-        let extend: @Sendable () -> Void = { supervisor.extendTimeout(by: time) }
-        extend()
+        let time = StopTime(delay + grace * 6 + Self.leaveTimeout * 4)
+        let requests = Task {
+            await time.request(
+                from: supervisor,
+                while: [{ await node.report() != nil }, gateway.isAlive]
+            )
+        }
+        defer { requests.cancel() }
         await gateway.stop(
-            StopSettings(ending, grace: grace, shortGrace: settings.streamTimeout, extend: extend)
+            StopSettings(
+                ending,
+                grace: grace,
+                shortGrace: settings.streamTimeout,
+                extend: time.renew
+            )
         )
         await leave(node, within: Self.leaveTimeout)
         await gateway.shutdown(grace: .zero)

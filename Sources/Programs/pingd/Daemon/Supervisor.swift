@@ -4,6 +4,7 @@ import Gateway
 import Glibc
 import Memberlist
 import Reactor
+import Synchronization
 
 /// Notifies the service manager of the state of this process (sd_notify(3)).
 struct Supervisor: Sendable {
@@ -68,6 +69,41 @@ struct Watchdog: Sendable {
     }
 }
 
+/// Asks the service manager for the time of a stop, a little at a time, while all threads respond.
+///
+/// `STOPPING=1` ends the manager's watchdog. If the stop asked for all its time at once, a process
+/// that hangs would keep its clients waiting for minutes.
+final class StopTime: Sendable {
+    /// What each request asks for; the packaged unit allows as much without one.
+    private static let step: Duration = .seconds(20)
+
+    private let total: Duration
+    private let end: Mutex<ContinuousClock.Instant>
+
+    init(_ total: Duration) {
+        self.total = total
+        end = Mutex(.now + total)
+    }
+
+    /// Gives the stop its whole time again, because it makes progress.
+    @Sendable func renew() { end.withLock { $0 = .now + total } }
+
+    /// Runs until its task is cancelled.
+    func request(from supervisor: Supervisor, while parts: [@Sendable () async -> Bool]) async {
+        await Watchdog(period: Self.step / 2, parts: parts) { [self] in
+            if .now < end.withLock(\.self) { supervisor.extendTimeout(by: Self.step) }
+        }.run()
+    }
+}
+
+extension Gateway {
+    /// Returns true when each HTTP thread has responded.
+    @Sendable func isAlive() async -> Bool {
+        await turned()
+        return true
+    }
+}
+
 extension Daemon {
     /// How often the status is compared with the one that the manager has.
     private static let statusInterval = Duration.seconds(10)
@@ -92,13 +128,7 @@ extension Daemon {
         if let period = supervisor.watchdogPeriod {
             let watchdog = Watchdog(
                 period: period,
-                parts: [
-                    isAlive,
-                    {
-                        await gateway.turned()
-                        return true
-                    },
-                ],
+                parts: [isAlive, gateway.isAlive],
                 notify: { supervisor.alive() }
             )
             tasks.append(Task { await watchdog.run() })
