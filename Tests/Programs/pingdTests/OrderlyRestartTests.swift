@@ -174,7 +174,106 @@ import Testing
         #expect(try query.line() == "select")
     }
 
+    @Test(arguments: [false, true])
+    func `of two members that both restart, the first to return waits for the other`(
+        hasSeenStop: Bool
+    ) throws {
+        let (back, former) = try pair(back: shop(), front: publishing + disk())
+        try wait(for: "web", at: former)
+        if hasSeenStop { try stop(back, seenBy: former) }
+        try former.stop()
+        if !hasSeenStop { try back.stop() }
+        let front = try former.successor()
+        // Only the journal tells of the other member.
+        try eventually { try front.ask("GET /members").body.contains(#""complete":true"#) }
+        let request = try visit("POST /", body: "order")
+        _ = try back.successor()
+        #expect(try request.lastResponse().body == "order")
+    }
+
+    @Test func `an instance that a restart has forgotten is awaited, and not called unknown`()
+        throws
+    {
+        let (back, front) = try pair(
+            back: ["--service-register", "127.0.0.1/32"],
+            front: publishing
+        )
+        let instance = #"{"address":"\#(try #require(shop().last))"}"#
+        #expect(try back.ask("PUT /services/web/instances/a", body: instance).status == 201)
+        try wait(for: "web", at: front)
+        try stop(back, seenBy: front)
+        let before = ContinuousClock.now
+        let next = try back.successor()
+        try front.wait(forMembers: 2)
+        let request = try visit("POST /", body: "order")
+        let listing = try front.ask("GET /services/web")
+        #expect(try next.ask("PUT /services/web/instances/a", body: instance).status == 201)
+        let response = try request.lastResponse()
+        // A slow machine may tell the node too late; then the whole wait must have passed.
+        guard .now < before + .seconds(7) else { return }
+        #expect(listing.body.contains("instances-not-known") && response.body == "order")
+    }
+
+    @Test func `the request of a visitor who does not wait for a restart arrives all the same`()
+        throws
+    {
+        let received = Watched<[String]>([])
+        let server = try ScriptedServer { connection, _ in
+            guard let request = try? connection.request() else { return }
+            received.update { $0.append(request) }
+        }
+        let (back, front) = try pair(back: ["--service", "web=\(server.url)"], front: publishing)
+        try wait(for: "web", at: front)
+        try stop(back, seenBy: front)
+        let visitor = try visit("POST /hook", body: "paid")
+        visitor.socket.shutDown()
+        _ = try back.successor()
+        try eventually { received.value.contains { $0.hasSuffix("paid") } }
+    }
+
     // MARK: The stop
+
+    @Test(.whenAsked)
+    func `a slow POST at a stop holds up only its own service, and an endless GET none`() throws {
+        let (gate, release) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+        let reports = try ScriptedServer { connection, _ in
+            guard (try? connection.request())?.hasPrefix("POST") == true else { return }
+            gate.signal()
+            _ = release.wait(timeout: .now() + 120)
+            try connection.send("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\ndone")
+        }
+        let front = try NodeProcess("front", publishing)
+        let back = try NodeProcess(
+            "back",
+            shop() + [
+                "--service", "reports=\(reports.url)", "--join", front.address,
+                "--shutdown-timeout", "12s",
+            ]
+        )
+        for service in ["web", "reports"] { try wait(for: service, at: front) }
+        var downloads = [try visit("GET /download")]
+        _ = try downloads[0].head()
+        back.program.send(signal: SIGTERM)
+        let signal = ContinuousClock.now
+        pause(for: .seconds(9))
+        downloads.append(try visit("GET /download"))
+        let report = try TestConnection(
+            front.httpAddress,
+            request: "POST /services/reports/proxy/",
+            body: []
+        )
+        #expect(gate.wait(timeout: .now() + 120) == .success)
+        // The grace is over, and the report has time left.
+        pause(for: signal + .seconds(15) - .now)
+        #expect(try visit("POST /", body: "x").lastResponse().body == "x")
+        #expect(try front.ask("POST /rpc/back/echo", body: "x").body == "x")
+        release.signal()
+        #expect(try report.lastResponse().body == "done")
+        #expect(try back.program.waitForExit() == 0)
+        for download in downloads {
+            #expect((try? download.restUntilClose())?.hasSuffix("!") != true)
+        }
+    }
 
     @Test(arguments: ["front", "back"])
     func `visitors are served while a stop waits for downloads, old and new`(stopping: String)

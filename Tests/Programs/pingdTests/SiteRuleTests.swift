@@ -183,6 +183,39 @@ import Testing
         try logged(#""clientEnd":"closed""#)
     }
 
+    @Test func `the request of a visitor who leaves during the check of its password arrives`()
+        throws
+    {
+        let received = Watched<[String]>([])
+        let server = try ScriptedServer { connection, _ in
+            guard let request = try? connection.request() else { return }
+            received.update { $0.append(request) }
+        }
+        let users = try TemporaryFile(Self.user)
+        let file = try TemporaryFile("site: {shop.test: {password-file: \(users.path)}}")
+        let node = try NodeProcess(
+            "n",
+            [
+                "--config", file.path, "--public-listen", address, "--publish", "shop.test=web",
+                "--service", "web=\(server.url)",
+            ]
+        )
+        // The node finds each request together with its visitor's end.
+        node.program.send(signal: SIGSTOP)
+        for (login, body) in [("Authorization: Basic YW5uOng=", "forged"), (Self.login, "paid")] {
+            try TestConnection(
+                address,
+                request: "POST /hook",
+                fields: [login],
+                host: "shop.test",
+                body: Array(body.utf8)
+            ).endSending()
+        }
+        node.program.send(signal: SIGCONT)
+        try eventually { received.value.contains { $0.hasSuffix("paid") } }
+        #expect(!received.value.contains { $0.hasSuffix("forged") })
+    }
+
     @Test func `each password file of a host has its own realm`() throws {
         let (one, other) = (try TemporaryFile(Self.user), try TemporaryFile("x" + Self.user))
         _ = try gateway(
