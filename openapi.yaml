@@ -5438,6 +5438,11 @@ components:
           description: >-
             Why the member died, such as `process-ended`, if that is known. It stays when Serf lists
             a member that was seen to die as `left`.
+        unreplaced:
+          type: boolean
+          description: >-
+            True for a retired member while no other one is known to serve each of its sites and
+            services, and its group. It stays listed until then, or until it is forgotten.
         instances:
           type: array
           description: The healthy instances of the service. Only in `/members?service=`.

@@ -42,11 +42,11 @@ import Testing
     @Test func `a member with duties stays beyond its time, until nothing misses it`() {
         let history = history()
         history.hear(.died("web-1", meta: #"{"pingd.sites":"x"}"#))
-        history.removeOverdue(among: ["web-1"])
+        history.release(["web-1"])
         clock.pass(1_000 * 3_600_000)
         history.hide("web-1", isPruned: false)
         #expect(names(history) == ["web-1"])
-        history.removeOverdue(among: ["web-1"])
+        history.release(["web-1"])
         #expect(names(history) == [])
     }
 

@@ -20,7 +20,7 @@ package struct Assessment: Sendable {
     /// What the node that is asked sees not to hold, and others may not know; a sentence each.
     package private(set) var recovering: [String] = []
 
-    /// The members that have stopped or died, and that no site, service or group misses.
+    /// The members that have ended, and that no site, service or group misses.
     package let spare: Set<String>
     /// Whether a member has died, or has stopped and may be missed.
     package let isMissingMember: Bool
@@ -39,12 +39,10 @@ package struct Assessment: Sendable {
         isMissingMember =
             !holders.isEmpty
             || members?.notable.contains { [spare] in
-                $0.state == .dead || $0.state == .left && $0.isStopped && !spare.contains($0.name)
+                $0.state == .dead || $0.state == .left && $0.isAbsent && !spare.contains($0.name)
             } == true
-        find(
-            in: facts,
-            beside: (facts.gateways?.findings(among: members ?? []) ?? []) + redundancy.findings
-        )
+        let sites: [FindingBody]? = facts.gateways?.findings(among: members ?? [], at: facts.time)
+        find(in: facts, beside: (sites ?? []) + redundancy.findings)
         if facts.viewpoint == .outside { unchecked += members?.announcedTroubles ?? [] }
         let services: [PromiseCheck] = facts.services.known?.promises(among: members ?? []) ?? []
         let gossiped: [PromiseCheck] =

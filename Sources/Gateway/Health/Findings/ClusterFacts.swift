@@ -70,6 +70,8 @@ package struct MemberFacts: Sendable {
     package var tags = MemberTags()
     /// Whether Serf lists the member as left, although it was seen to die; its state is `dead`.
     package var isCalledLeft: Bool = false
+    /// Whether the member is retired, and no other one has been seen to take over all its duties.
+    package var isUnreplaced: Bool = false
     /// Whether `inspect` may have seen a state that passes: a suspicion, or a disputed death.
     package var isUnconfirmed: Bool = false
     package var evidence: [String] = []

@@ -59,7 +59,7 @@ package struct ServiceFacts: Sendable {
             .reduce(into: []) { names, name in if names.last != name { names.append(name) } }
     }
 
-    /// `nil` for a service whose members are all retired.
+    /// `nil` for a service whose members are all retired, and were replaced once.
     fileprivate func promise(stopped: Set<String>) -> PromiseCheck? {
         let wanted: [Instance] = notable.filter {
             $0.health != .left || stopped.contains($0.member)
@@ -88,7 +88,7 @@ package struct ServiceFacts: Sendable {
 
 extension [ServiceFacts] {
     func promises(among members: MemberIndex) -> [PromiseCheck] {
-        let stopped = Set<String>(members.notable.filter(\.isStopped).map(\.name))
+        let stopped = Set<String>(members.notable.filter(\.isAbsent).map(\.name))
         return compactMap { $0.promise(stopped: stopped) }
     }
 }

@@ -56,7 +56,7 @@ package struct MemberBody: Decodable, Equatable, Sendable {
         case incarnation, meta, metaBase64, http, tls
         case protocolVersions = "protocol"
         case delegateVersions = "delegate"
-        case since, cause, history, instances
+        case since, cause, unreplaced, history, instances
     }
 
     package var name: String
@@ -83,6 +83,8 @@ package struct MemberBody: Decodable, Equatable, Sendable {
     package var since: String
     /// Why a dead member died, as a code that `GET /status` uses too, if that is known.
     package var cause: String?
+    /// True for a retired member whose sites, services or group no other member is known to serve.
+    package var unreplaced: Bool?
     /// The newest entries of the history about the member, the newest first; `nil` in lists.
     package var history: [HistoryEntryBody]?
     /// The healthy instances of the service that the list was asked for; `nil` up to 0.3.0.

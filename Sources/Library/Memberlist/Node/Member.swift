@@ -72,6 +72,8 @@ public struct Member: Sendable, Equatable {
     package let hasStopped: Bool
     /// Whether a member that is listed as left had crashed; only pingd's roster sets this.
     package var hasCrashed: Bool = false
+    /// Whether a retired member's duties are not known to be taken over; set like `hasCrashed`.
+    package var isUnreplaced: Bool = false
     let memo: MetadataMemo
 
     /// Whether messages and calls that name the member are taken now.

@@ -179,7 +179,7 @@ final class VerdictHost {
         shop.lostInstance = table.losses.crashed.values.first?.text
         node.expectations = [shop]
         facts.node = .known(node)
-        history.removeOverdue(among: Assessment(facts).spare)
+        history.release(Assessment(facts).spare)
         return facts
     }
 

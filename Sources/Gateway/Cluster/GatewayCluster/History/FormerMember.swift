@@ -42,6 +42,9 @@ extension FormerMembers {
 
         var tags: MemberTags { member.parsedTags.duties }
 
+        /// Whether a site, a service or a group can miss the member.
+        var mayBeMissed: Bool { tags.isRetired ? member.isUnreplaced : tags.hasDuties }
+
         /// Whether the member was seen to die, and is listed as left.
         var hasCrashed: Bool { member.state == .left && ending == .died }
 
@@ -64,6 +67,13 @@ extension FormerMembers {
                 at: now.steady - passed,
                 aliveAt: aliveAt
             )
+        }
+
+        /// The same end of a retired member, after others have taken over its duties.
+        var replaced: Entry {
+            var member: Member = member
+            member.isUnreplaced = false
+            return Entry(member, cause: cause, ending, at: endedAt, aliveAt: aliveAt)
         }
 
         /// Whether this end, which another node tells, is newer or better known than `known`.

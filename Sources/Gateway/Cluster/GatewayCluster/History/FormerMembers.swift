@@ -13,7 +13,8 @@ import Memberlist
 /// operator has removed, the opposite holds: the table may still have it, and it is not shown.
 ///
 /// A member stays beyond its time while a site, a service or a group misses it. Otherwise a timer
-/// would turn a lost gateway into "all is well".
+/// would turn a lost gateway into "all is well". A retired member is *unreplaced* until a
+/// self-check finds others in its place. Then nothing misses it, even if its service ends later.
 package struct FormerMembers: Sendable {
     /// Members kept; above it the oldest go.
     static let limit = 10_000
@@ -54,6 +55,8 @@ package struct FormerMembers: Sendable {
     var tombstones = Tombstones()
     /// The members whose time is over, and that stay until a self-check finds them spare.
     private var overdue: Set<String> = []
+    /// The members that have been added as unreplaced; some may have returned since.
+    private(set) var unreplaced: Set<String> = []
     /// When this node heard of each member that left before it joined, and whose tags it lacks.
     ///
     /// These members are not listed, but a group may miss them.
@@ -76,6 +79,7 @@ package struct FormerMembers: Sendable {
         returned.remove(name)
         present[name] = nil
         overdue.remove(name)
+        if entry.member.isUnreplaced, entry.ending == .left { unreplaced.insert(name) }
         let before: Int? = order[entry.ending]?.lastIndex { $0.endedAt <= entry.endedAt }
         order[entry.ending, default: []]
             .insert(Place(name: name, endedAt: entry.endedAt), at: before.map { $0 + 1 } ?? 0)
@@ -95,6 +99,13 @@ package struct FormerMembers: Sendable {
         if isOutranked(entry, by: tombstones, at: now) { return false }
         if end.hasLastTags, let known, entry.follows(known) {
             insert(entry)
+            return true
+        }
+        if end.hasLastTags, let known, known.member.isUnreplaced, !told.isUnreplaced,
+            told.metadata == known.member.metadata
+        {
+            unreplaced.remove(told.name)
+            entries[told.name] = known.replaced
             return true
         }
         guard told.state == .dead else {
@@ -130,9 +141,8 @@ package struct FormerMembers: Sendable {
             return false
         }
         unlistedLeaves[told.name] = nil
-        guard !told.parsedTags.duties.isRetired, entries.count < Self.limit else {
-            return false
-        }
+        guard told.isUnreplaced || !told.parsedTags.duties.isRetired, entries.count < Self.limit
+        else { return false }
         insert(end.entry(at: now))
         return true
     }
@@ -146,6 +156,9 @@ package struct FormerMembers: Sendable {
         at now: ClockReading
     ) {
         let aliveAt: Int64? = present[member.name].map { max($0, lastAnswer ?? $0) }
+        let tags: MemberTags = member.parsedTags.duties
+        var member: Member = member
+        member.isUnreplaced = ending == .left && tags.isRetired && tags.hasDuties
         let entry = Entry(member, cause: cause, ending, at: now.steady, aliveAt: aliveAt)
         let isGhost: Bool =
             ending == .died && isOutranked(entry, by: tombstones, at: now)
@@ -175,7 +188,7 @@ package struct FormerMembers: Sendable {
             forget(entry.member, at: now)
             return true
         }
-        guard !entry.hasCrashed, !entry.tags.hasDuties else { return false }
+        guard !entry.hasCrashed, !entry.mayBeMissed else { return false }
         expire(entry)
         insert(Entry(entry.member, cause: nil, .removed, at: now.steady))
         return true
@@ -193,7 +206,9 @@ package struct FormerMembers: Sendable {
         var removed: [String] = []
         for (name, tombstone) in told.byName where present[name] == nil {
             if let entry = entries[name], entry.ending != .removed {
-                guard isOutranked(entry, by: told, at: now), !entry.tags.isRetired else { continue }
+                guard isOutranked(entry, by: told, at: now),
+                    entry.member.isUnreplaced || !entry.tags.isRetired
+                else { continue }
                 insert(Entry(entry.member, cause: nil, .removed, at: now.steady))
                 removed.append(name)
             }
@@ -259,7 +274,7 @@ package struct FormerMembers: Sendable {
         for ending in Ending.allCases {
             while let entry = oldest(ending), expiry(of: entry) <= now {
                 order[ending]?.removeFirst()
-                if ending != .removed, entry.tags.hasDuties {
+                if ending != .removed, entry.mayBeMissed {
                     overdue.insert(entry.member.name)
                 } else {
                     expire(entry)
@@ -270,12 +285,16 @@ package struct FormerMembers: Sendable {
         return expired
     }
 
-    /// Removes those of the members that nothing misses whose time is over, and returns them.
-    mutating func removeOverdue(among spare: Set<String>) -> [String] {
+    /// Takes the members that nothing misses; returns those that are now replaced, or removed.
+    mutating func release(_ spare: Set<String>) -> [String] {
         let names: Set<String> = overdue.intersection(spare)
         overdue.subtract(names)
         for entry in names.compactMap({ entries[$0] }) { expire(entry) }
-        return Array(names)
+        unreplaced = unreplaced.filter { entries[$0]?.ending == .left && present[$0] == nil }
+        let replaced: Set<String> = unreplaced.intersection(spare)
+        unreplaced.subtract(replaced)
+        for name in replaced { entries[name] = entries[name]?.replaced }
+        return Array(names.union(replaced))
     }
 
     private mutating func expire(_ entry: Entry) {

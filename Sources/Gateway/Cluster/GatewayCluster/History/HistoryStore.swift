@@ -59,10 +59,11 @@ final class HistoryStore: Sendable {
                 past.former.tombstones.add(.init(reason: reason, time: time), for: stored.name)
             }
             guard let member = Member(stored) else { continue }
+            let cause: String? = member.isUnreplaced ? nil : stored.cause
             if member.isPresent {
                 past.living[member.name] = member
             } else {
-                past.former.insert(FormerMembers.Entry(member, cause: stored.cause, at: now))
+                past.former.insert(FormerMembers.Entry(member, cause: cause, at: now))
             }
         }
         let last = past.entries.last?.number ?? 0
@@ -174,10 +175,14 @@ extension Member {
             delegateVersions: Member.Versions(stored.versions.dropFirst(3)),
             sinceUnixMilliseconds: stored.sinceUnixMilliseconds
         )
+        isUnreplaced = stored.cause == StoredMember.unreplaced
     }
 }
 
 extension StoredMember {
+    /// Stands in the place of a cause, which a retired member does not have.
+    fileprivate static let unreplaced: String = "unreplaced"
+
     /// Has the reason in the place of a state, so that 0.6.0 skips the row.
     fileprivate init(_ tombstone: Tombstones.Tombstone, for name: String) {
         self.init(
@@ -201,7 +206,7 @@ extension StoredMember {
             incarnation: member.incarnation,
             metadata: member.metadata,
             versions: member.protocolVersions.bytes + member.delegateVersions.bytes,
-            cause: cause
+            cause: member.isUnreplaced ? Self.unreplaced : cause
         )
     }
 }

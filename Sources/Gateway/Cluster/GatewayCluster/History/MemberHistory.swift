@@ -313,10 +313,10 @@ package final class MemberHistory: Sendable {
         return .removed
     }
 
-    /// Removes those members that nothing misses whose time is over.
-    package func removeOverdue(among spare: Set<String>) {
-        change { state, _ in state.former.removeOverdue(among: spare) }
-    }
+    /// Takes the members that nothing misses; see `FormerMembers.release`.
+    package func release(_ spare: Set<String>) { change { state, _ in state.former.release(spare) } }
+
+    package var hasUnreplacedMembers: Bool { state.withLock { !$0.former.unreplaced.isEmpty } }
 
     var tombstones: Tombstones { state.withLock { $0.former.sharedTombstones } }
 

@@ -282,6 +282,7 @@ package struct MemberWriter {
         VersionsBody(member.delegateVersions).write(to: &json)
         json.member("since", Timestamp.rfc3339(unixMilliseconds: member.sinceUnixMilliseconds))
         json.member("cause", cause)
+        if member.isUnreplaced { json.member("unreplaced", true) }
         if let history {
             json.key("history")
             json.write(history)

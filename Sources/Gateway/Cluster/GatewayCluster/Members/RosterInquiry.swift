@@ -96,7 +96,7 @@ package final class RosterInquiry: NodeFeature {
             body.name.utf8.count + body.address.utf8.count + metadata.count <= Self.memberBytes,
             let since = Timestamp.unixMilliseconds(rfc3339: body.since)
         else { return nil }
-        return Member(
+        var member = Member(
             name: body.name,
             address: body.address,
             state: state,
@@ -106,6 +106,8 @@ package final class RosterInquiry: NodeFeature {
             delegateVersions: Member.Versions(body.delegateVersions),
             sinceUnixMilliseconds: min(since, history.now)
         )
+        member.isUnreplaced = body.unreplaced == true
+        return member
     }
 }
 

@@ -62,7 +62,9 @@ struct RosterMerger: Sendable {
                 member = entry.member
             }
             let hasCrashed: Bool = member?.state == .left && entry.hasCrashed
+            let isUnreplaced: Bool = member?.state == .left && entry.member.isUnreplaced
             member?.hasCrashed = hasCrashed
+            member?.isUnreplaced = isUnreplaced
             note(member?.hasFailed == true ? entry.cause : nil, of: name)
         } else if entry == nil {
             note(nil, of: name)

@@ -28,7 +28,7 @@ package struct GatewayFacts: Sendable {
     package struct Site: Sendable {
         /// None for a host that is only redirected.
         package var services: Set<String> = []
-        /// In any state, except the retired ones.
+        /// In any state, except the retired ones that were replaced.
         package var gateways: [String] = []
 
         package init() {}
@@ -67,27 +67,35 @@ package struct GatewayFacts: Sendable {
         ]
     }
 
-    /// Names the sites that a death has left without a gateway.
-    func findings(among members: MemberIndex) -> [FindingBody] {
-        let dead: [MemberFacts] = members.notable.filter { $0.state == .dead && $0.tags.isGateway }
-        guard !dead.isEmpty else { return [] }
+    /// Names the sites without a gateway, unless their gateways may only be restarting.
+    func findings(among members: MemberIndex, at now: Int64) -> [FindingBody] {
+        guard members.notable.contains(where: { $0.isAbsent && $0.tags.isGateway }) else {
+            return []
+        }
         func isPresent(_ name: String) -> Bool { members[name]?.isAbsent == false }
         // A gateway whose sites are not known may serve any of them.
         guard !unlisted.contains(where: isPresent) else { return [] }
-        let lost: [(host: String, dead: [MemberFacts])] = sites.compactMap { host, site in
-            let own: [MemberFacts] = dead.filter { site.gateways.contains($0.name) }
-            return own.isEmpty || site.gateways.contains(where: isPresent) ? nil : (host, own)
+        let lost: [(host: String, gone: [MemberFacts])] = sites.compactMap { host, site in
+            let all: [MemberFacts] = site.gateways.compactMap { members[$0] }
+            guard !all.isEmpty, all.allSatisfy(\.isAbsent) else { return nil }
+            let dead: [MemberFacts] = all.filter { $0.state == .dead }
+            let isFinal: Bool = all.allSatisfy {
+                $0.isUnreplaced || $0.state == .left && Shortage.isOverdue($0.since, at: now)
+            }
+            return !dead.isEmpty ? (host, dead) : isFinal ? (host, all) : nil
         }
-        return firstFindings(of: lost.sorted { $0.host < $1.host }) { host, dead in
-            let names: [String] = dead.map(\.name)
+        return firstFindings(of: lost.sorted { $0.host < $1.host }) { host, gone in
+            let names: [String] = gone.map(\.name)
+            let verbs: [String] =
+                gone[0].state == .dead ? ["is dead", "are dead"] : ["has left", "have left"]
             return FindingBody(
                 .siteDown,
                 about: host,
-                since: dead.map(\.since).max(),
-                "No gateway serves \(host): \(names.inWords) "
-                    + "\(dead.count == 1 ? "is" : "are") dead.",
+                since: gone.map(\.since).max(),
+                "No gateway serves \(host): \(names.inWords) \(verbs[gone.count == 1 ? 0 : 1]).",
                 advice: "Start \(names[0]) again, or publish the site at another node. If the site "
-                    + "is no longer needed, \(forgetting(names[0]))."
+                    + "is no longer needed, \(forgetting(names[0]))"
+                    + (gone.count == 1 ? "." : ", and the others likewise.")
             )
         }
     }

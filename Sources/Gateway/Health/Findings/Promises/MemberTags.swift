@@ -81,7 +81,7 @@ package struct MemberTags: Sendable {
     package var isRetired: Bool { ending == .leave }
     /// Whether a site, a service or a group can miss the member.
     package var hasDuties: Bool {
-        !isRetired && (isGateway || hasServices || !lostServices.isEmpty || hasExpectation)
+        isGateway || hasServices || !lostServices.isEmpty || hasExpectation
     }
     /// Whether the member belongs to a group of a wanted size.
     package var hasExpectation: Bool { expected != nil }
@@ -97,8 +97,8 @@ extension MemberFacts {
 
     /// Whether the member is alive, and does not end.
     var isServing: Bool { state == .alive && tags.ending == nil }
-    /// Whether the member has stopped or died.
-    var isAbsent: Bool { isStopped || state == .dead && !tags.isRetired }
+    /// Whether the member has stopped or died, or is retired and may not have been replaced.
+    var isAbsent: Bool { isStopped || isUnreplaced || state == .dead && !tags.isRetired }
     var isFailing: Bool { state == .dead || state == .suspect }
 }
 

@@ -64,6 +64,7 @@ extension MemberFacts {
             }
         self.init(member.name, at: member.address, state, since: member.sinceUnixMilliseconds)
         isCalledLeft = member.hasCrashed
+        isUnreplaced = member.isUnreplaced
         if !isLocal { program = { member.program } }
         tags = member.parsedTags.duties
     }

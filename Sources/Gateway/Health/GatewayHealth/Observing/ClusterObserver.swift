@@ -163,7 +163,7 @@ package final class ClusterObserver: MemberSource {
             _ = delegate.history.remove(name, from: listed)
         }
         let judged = ObserverDiagnosis(round, delegate.roster)
-        delegate.history.removeOverdue(among: judged.spare)
+        delegate.history.release(judged.spare)
         recorder.record(
             judged.findings,
             by: settings.name,

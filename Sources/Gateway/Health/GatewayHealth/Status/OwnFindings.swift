@@ -62,7 +62,7 @@ package final class OwnFindings: Sendable {
         let now = WallClock.microseconds / 1_000
         let assessment = found.assessment
         let findings = assessment.findings
-        selfCheck.history.removeOverdue(among: assessment.spare)
+        selfCheck.history.release(assessment.spare)
         inquiry.begin(isMissingMember: assessment.isMissingMember)
         state.withLock { state in
             let time = Timestamp.rfc3339(unixMilliseconds: now)

@@ -70,14 +70,15 @@ package final class SelfCheckTimer: Sendable {
 
     /// A change of another member matters to a node with sites, forwards or instances.
     ///
-    /// Any other node checks itself only to learn a gateway's new sites.
+    /// Any other node checks itself only to learn a gateway's new sites, or to see whether a
+    /// retired member is replaced.
     package func membersChanged() {
         memberAlarm.set(to: MonotonicClock.now + Self.delay) { [weak self] in
             guard let self else { return }
             let metadata = own.selfCheck.access.roster.localMember?.metadata
             let former = state.withLock { exchange(&$0.metadata, with: metadata) }
             let traffic: TrafficFeature = own.selfCheck.traffic
-            let isConcerned = traffic.hasUsers || own.hasInstances || traffic.lacksSites
+            let isConcerned = traffic.hasUsers || own.hasInstances || traffic.lacksSites || own.selfCheck.history.hasUnreplacedMembers
             guard former ?? metadata != metadata || isConcerned else { return }
             await check(records: false)
         }

@@ -60,7 +60,7 @@ final class SiteSurvey: NodeFeature {
         let known: [String: SiteList] = await lists(of: others)
         var facts = SiteFacts()
         var compared: Set<String?> = [own.tag]
-        for (member, tag) in others where !own.isEmpty && member.state == .alive {
+        for (member, tag) in others where !own.isEmpty && member.isServingSites {
             guard compared.insert(tag).inserted else { continue }
             guard let theirs = known[tag] else {
                 facts.silent.append(member.name)
@@ -77,7 +77,7 @@ final class SiteSurvey: NodeFeature {
         var (facts, start) = await surveys.value { [self] in
             let start: Instant = MonotonicClock.now
             let others: [Gateway] = gateways(in: access.roster.soFar.snapshot)
-            let living: [String] = others.filter { $0.member.state == .alive }.map(\.member.name)
+            let living: [String] = others.map(\.member).filter(\.isServingSites).map(\.name)
             async let replies: [String: CallResult] =
                 access.callEach(
                     .sites,
@@ -94,13 +94,15 @@ final class SiteSurvey: NodeFeature {
         return facts
     }
 
-    /// The other gateways in any state, except the retired ones.
+    /// The other gateways in any state, except the retired ones that were replaced.
     private func gateways(in roster: MemberSnapshot) -> [Gateway] {
         followed.withLock { followed in
             for (name, _, member) in roster.byName.changes(since: followed.members) {
                 followed.gateways[name] = member.flatMap { member in
                     let tags: MemberTags = member.parsedTags.duties
-                    guard !roster.isLocal(member), !tags.isRetired else { return nil }
+                    let isReplaced: Bool =
+                        tags.isRetired && !member.isPresent && !member.isUnreplaced
+                    guard !roster.isLocal(member), !isReplaced else { return nil }
                     return tags.sites.map { (member, $0) }
                 }
             }
@@ -192,6 +194,11 @@ final class SiteLists: Sendable {
 }
 
 extension SiteList: TaggedDocument {}
+
+extension Member {
+    /// A gateway that is being retired is neither asked nor compared.
+    fileprivate var isServingSites: Bool { state == .alive && !parsedTags.duties.isRetired }
+}
 
 extension GatewayFacts {
     /// Puts the gateways' sites together; a list is `nil` if it is not known.
