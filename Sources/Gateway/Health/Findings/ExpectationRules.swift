@@ -76,7 +76,7 @@ struct ExpectationRules {
             of: node.name,
             about: expected.service,
             "The service \(expected.service) has lost its \(last)instance \(id) at \(node.name): "
-                + "it has crashed, or its registration was not renewed.",
+                + "it has crashed, or its registration was not renewed or is no longer allowed.",
             advice: "Read its log, and start it again. If it is no longer needed, type on "
                 + "\(node.name): pingctl services retire \(expected.service)"
         )

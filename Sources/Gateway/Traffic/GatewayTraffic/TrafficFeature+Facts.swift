@@ -25,6 +25,13 @@ extension TrafficFeature {
         requests.monitor.noteChange(from: former, to: instance)
     }
 
+    /// Takes the services that this node had before it lost its disk.
+    package func miss(_ former: [ServiceName]) {
+        try? services.change { table, _ in
+            for name in former { table.miss(InstanceName(name, .standard), by: .lostDisk) }
+        }
+    }
+
     package func snapshot(beside catalog: ServiceCatalog) -> TrafficSnapshot {
         requests.monitor.snapshot(beside: catalog)
     }

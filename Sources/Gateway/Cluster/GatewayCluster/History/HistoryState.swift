@@ -12,6 +12,7 @@ struct HistoryState: Sendable {
     /// Those of `living` that the node has not heard of since its restart.
     var unheard: Set<String>
     var troubles = MemberTroubles()
+    var lives = FormerLives()
     var log: HistoryLog
     /// Changes of the former members, and claims of names, which no snapshot has.
     var changes: UInt64 = 0
@@ -33,6 +34,7 @@ struct HistoryState: Sendable {
         switch event {
         case .joined(let member):
             troubles.remove(member.name)
+            if let entry = former.entries[member.name] { lives.add(entry, returningAt: now.wall) }
             return former.welcome(member.name, joinedAt: now.wall)
         case .died: ending = .died
         case .left(let member):

@@ -21,6 +21,8 @@ import Wire
 package final class MemberHistory: Sendable {
     /// The names of the other members that were alive when the node last ran.
     let remembered: [String]
+    /// Whether the node has a journal that knows of no earlier run.
+    let isNew: Bool
 
     private let clock: @Sendable () -> ClockReading
     private let store: HistoryStore?
@@ -61,6 +63,7 @@ package final class MemberHistory: Sendable {
         let log = HistoryLog(past.entries, above: UInt64(max(1, clock().wall)) * 1_000)
         isEmpty = Atomic(past.former.entries.isEmpty)
         remembered = past.living.keys.sorted()
+        isNew = store != nil && past.entries.isEmpty && past.living.isEmpty
         state = Mutex(
             HistoryState(
                 former: past.former,
@@ -73,8 +76,7 @@ package final class MemberHistory: Sendable {
 
     /// Runs `whenChanged` after a change that the node does not publish; it must not block.
     ///
-    /// The history asks `node` for the members' last answers, and has it forget the members of a
-    /// Serf cluster after the same times.
+    /// `node` tells the members' last answers, and forgets those of Serf after the same times.
     package func connect(to node: (any ClusterNode)?, whenChanged: @escaping @Sendable () -> Void) {
         let retention = state.withLock { state in
             state.node = node
@@ -314,9 +316,13 @@ package final class MemberHistory: Sendable {
     }
 
     /// Takes the members that nothing misses; see `FormerMembers.release`.
-    package func release(_ spare: Set<String>) { change { state, _ in state.former.release(spare) } }
+    package func release(_ spare: Set<String>) {
+        change { state, _ in state.former.release(spare) }
+    }
 
     package var hasUnreplacedMembers: Bool { state.withLock { !$0.former.unreplaced.isEmpty } }
+
+    var lives: FormerLives { state.withLock(\.lives) }
 
     var tombstones: Tombstones { state.withLock { $0.former.sharedTombstones } }
 

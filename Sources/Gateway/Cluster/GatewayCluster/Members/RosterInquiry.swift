@@ -7,13 +7,14 @@ import JSONText
 import LinkDiagnosis
 package import Memberlist
 import Reactor
+package import ServiceRouting
 import Synchronization
 
 /// Asks other pingd nodes what this node has missed while it was down, frozen or cut off.
 ///
 /// Gossip forgets a dead member after half a minute, and never tells of a `forget`. After its join,
 /// a node therefore fetches the tombstones and the former members of its witnesses. It fetches the
-/// tombstones again as long as it misses a member.
+/// tombstones again as long as it misses a member. With a new journal, it also asks for its past.
 package final class RosterInquiry: NodeFeature {
     private struct State: Sendable {
         /// Whether a witness has told its former members.
@@ -30,15 +31,26 @@ package final class RosterInquiry: NodeFeature {
 
     private let access: NodeAccess
     private let history: MemberHistory
+    /// Takes the services that this node had before it lost its disk.
+    private let miss: @Sendable ([ServiceName]) -> Void
     private let state = Mutex(State())
 
-    package init(access: NodeAccess, history: MemberHistory) {
+    package init(
+        access: NodeAccess,
+        history: MemberHistory,
+        miss: @escaping @Sendable ([ServiceName]) -> Void
+    ) {
+        self.miss = miss
         self.access = access
         self.history = history
     }
 
     package func add(to methods: inout PeerMethods) {
         methods.on(.tombstones) { [history] _, _ in history.tombstones.json(at: history.now) }
+        methods.on(.past) { [history] _, request in
+            let names: [String] = history.lives.services(of: request.caller, at: history.now)
+            return Array(names.joined(separator: ",").utf8)
+        }
     }
 
     package func membersChanged() { begin(isMissingMember: false) }
@@ -58,6 +70,7 @@ package final class RosterInquiry: NodeFeature {
             let needsMembers: Bool = !state.withLock(\.hasMembers)
             await FanOut.ask(witnesses) { [self] witness in
                 await fetchTombstones(of: witness)
+                if needsMembers, history.isNew { await fetchPast(from: witness) }
                 if needsMembers { await fetchMembers(of: witness) }
             } take: { _, _ in
             }
@@ -71,6 +84,13 @@ package final class RosterInquiry: NodeFeature {
             let tombstones = try? Tombstones(json: reply, at: start)
         else { return }
         for name in history.adopt(tombstones) { access.node.abandon(name) }
+    }
+
+    private func fetchPast(from witness: String) async {
+        let reply: [UInt8]? = try? await access.call(.past, of: witness, within: Self.timeout)
+        let names: [Substring] = String(decoding: reply ?? [], as: UTF8.self)
+            .split(separator: ",", maxSplits: ServiceOffer.limit)
+        if !names.isEmpty { miss(names.compactMap { ServiceName($0) }) }
     }
 
     private func fetchMembers(of witness: String) async {

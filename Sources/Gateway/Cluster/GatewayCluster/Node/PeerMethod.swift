@@ -27,6 +27,7 @@ package enum PeerMethod: String, CaseIterable {
     case test = "pingd.test"
     case forget = "pingd.forget"
     case tombstones = "pingd.tombstones"
+    case past = "pingd.past"
     case keys = "pingd.keys"
     case queue = "pingd.queue"
     case endWait = "pingd.end-wait"
@@ -58,7 +59,7 @@ package enum PeerMethod: String, CaseIterable {
         // The view of a healthy cluster has some hundred bytes.
         case .view: Rules(bodyLimit: 64, replyLimit: 512 << 10, permission: .read)
         case .findings: Rules(bodyLimit: 64, replyLimit: 256 << 10)
-        case .traffic, .sites, .tombstones: Rules(bodyLimit: 64, replyLimit: 1 << 20)
+        case .traffic, .sites, .tombstones, .past: Rules(bodyLimit: 64, replyLimit: 1 << 20)
         case .record:
             Rules(bodyLimit: RecordRequest.maximumBytes, replyLimit: ServiceRecord.maximumBytes)
         case .test:

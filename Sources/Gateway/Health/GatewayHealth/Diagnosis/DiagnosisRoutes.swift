@@ -2,6 +2,7 @@
 
 package import GatewayCluster
 package import GatewayRequests
+import GatewayTraffic
 package import HTTPServer
 
 /// `GET /status`, `GET /doctor` and `GET /metrics`: what is wrong, here and elsewhere.
@@ -21,7 +22,7 @@ package struct DiagnosisRoutes: NodeFeature {
         self.selfCheck = selfCheck
         self.server = server
         foreign = ForeignViews(access, settings.envelope)
-        inquiry = RosterInquiry(access: access, history: selfCheck.history)
+        inquiry = RosterInquiry(access: access, history: selfCheck.history, miss: selfCheck.traffic.miss)
         findings = OwnFindings(selfCheck, inquiry: inquiry, editor: selfCheck.editor)
         timer = SelfCheckTimer(findings, interval: settings.selfCheckInterval)
         others = FindingCollector(access, interval: settings.selfCheckInterval)

@@ -4,6 +4,37 @@ import Determinism
 import Findings
 import ServiceRouting
 
+/// The ways in which an instance goes; `InstanceTable` removes none without one.
+enum InstanceExit: Equatable, Sendable {
+    /// An operator, a deploy or the settings have removed it. Only this is no loss.
+    case removal
+    /// Its supervisor has stopped it, and it is expected back.
+    case stop(hasServed: Bool)
+    case crash(hasServed: Bool)
+    /// Its registration was not renewed.
+    case expiry
+    /// The settings of a reload or a restart no longer allow its registration.
+    case refusal
+    /// The node has returned with an empty disk; only other members remember the instance.
+    case lostDisk
+
+    /// Whether it is a warning at once, since no one has planned it.
+    var isCrash: Bool {
+        switch self {
+        case .crash, .expiry, .refusal: true
+        case .removal, .stop, .lostDisk: false
+        }
+    }
+
+    /// Whether it is a loss even if this node has never seen the instance healthy.
+    var hasServed: Bool {
+        switch self {
+        case .stop(let hasServed), .crash(let hasServed): hasServed
+        case .removal, .expiry, .refusal, .lostDisk: true
+        }
+    }
+}
+
 /// The services that have lost an instance at this node, by a crash or by a stop.
 ///
 /// A lost instance is in no list any more, so its loss would look like health. Only two things end

@@ -77,6 +77,7 @@ package final class InstanceStore: Sendable {
                     "a registration is dropped",
                     metadata: name.metadata(reason: error.body.detail)
                 )
+                if !row.isDrained, row.replacedBy == nil { table.miss(name, by: .refusal) }
             }
         }
         for (name, row) in stored where row.isLoss {

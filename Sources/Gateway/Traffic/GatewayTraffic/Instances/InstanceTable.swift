@@ -106,7 +106,7 @@ struct InstanceTable: Sendable {
             guard case .failing = instance.shown, let expiry = instance.expiry,
                 let renewal = instance.registered?.last, expiry <= now + (expiry - renewal) / 3
             else { continue }
-            table.noteEnd(of: instance.name, hasCrashed: true, hasServed: true, at: now)
+            table.noteEnd(of: instance.name, by: .expiry, at: now)
         }
         return table.losses.crashed
     }
@@ -127,7 +127,7 @@ struct InstanceTable: Sendable {
             } else if [instance.serving, instance.latest].contains(where: {
                 (try? settings.checkRegistration(of: $0.definition)) == nil
             }) {
-                remove(instance.name, streamsEnd: nil)
+                remove(instance.name, by: .refusal)
             }
         }
         let succeeded = Set<ServiceName>(wanted.filter { self[$0] == nil }.map(\.service))
@@ -139,7 +139,7 @@ struct InstanceTable: Sendable {
             if staysOn {
                 self[instance.name]?.isOutgoing = true
             } else {
-                remove(instance.name, streamsEnd: nil)
+                remove(instance.name, by: .removal)
             }
         }
     }
@@ -212,7 +212,13 @@ struct InstanceTable: Sendable {
         self[name] = instance
     }
 
-    mutating func remove(_ name: InstanceName, streamsEnd: Instant?) {
+    mutating func remove(
+        _ name: InstanceName,
+        by end: InstanceExit,
+        streamsEnd: Instant? = nil,
+        at now: Instant = MonotonicClock.now
+    ) {
+        noteEnd(of: name, by: end, at: now)
         guard var instance = self[name] else { return }
         instance.drain = .removed
         instance.next = nil
@@ -222,17 +228,20 @@ struct InstanceTable: Sendable {
         self[name] = instance
     }
 
-    /// Remembers that an instance is about to go, and is expected back.
-    ///
-    /// - `hasServed`: whether it counts as a loss even if this node has never seen it healthy.
-    mutating func noteEnd(of name: InstanceName, hasCrashed: Bool, hasServed: Bool, at now: Instant)
-    {
-        guard let instance = self[name], instance.isWanted else { return }
+    /// Notes the loss of an instance that an earlier process had, unless the service is served.
+    mutating func miss(_ name: InstanceName, by end: InstanceExit) {
+        guard instances(of: name.service).allSatisfy({ $0.servedSince == nil }) else { return }
+        let ending: InstanceLosses.Ending = end.isCrash ? .crash(name.id) : .stop
+        losses.add(.init(ending: ending, time: WallClock.seconds), of: name.service)
+    }
+
+    private mutating func noteEnd(of name: InstanceName, by end: InstanceExit, at now: Instant) {
+        guard end != .removal, let instance = self[name], instance.isWanted else { return }
         // Another instance makes up for this one only if it has been healthy.
         let others: [Instant] = instances(of: name.service)
             .filter { $0.name != name && $0.isWanted }.compactMap(\.servedSince)
-        let isCrash: Bool = hasCrashed && instance.drain == nil
-        guard hasServed || instance.servedSince != nil else {
+        let isCrash: Bool = end.isCrash && instance.drain == nil
+        guard end.hasServed || instance.servedSince != nil else {
             if isCrash, others.isEmpty {
                 losses.countCrash(of: name.service, hadServed: false, at: now)
             }
@@ -251,8 +260,8 @@ struct InstanceTable: Sendable {
         for instance in all {
             if instance.next != nil { self[instance.name]?.switchAddress(at: now) }
             guard let expiry = instance.expiry, expiry <= now else { continue }
-            noteEnd(of: instance.name, hasCrashed: true, hasServed: true, at: now)
-            remove(instance.name, streamsEnd: now + Registration.standardStreamTime)
+            let streamsEnd: Instant = now + Registration.standardStreamTime
+            remove(instance.name, by: .expiry, streamsEnd: streamsEnd, at: now)
         }
         for instance in all where instance.isReplacing && instance.isConfirmed {
             replaceOlder(than: instance, at: now)
@@ -263,7 +272,7 @@ struct InstanceTable: Sendable {
         ) {
             let areNeeded: Bool = awaitsSuccessor(service)
             for instance in outgoing where !areNeeded || instance.state != .healthy {
-                remove(instance.name, streamsEnd: nil)
+                remove(instance.name, by: .removal)
             }
         }
         for var instance in all {

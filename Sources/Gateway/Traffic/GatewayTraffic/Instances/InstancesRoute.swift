@@ -63,6 +63,9 @@ struct InstancesRoute: Sendable {
         let isStopping: Bool = try request.query.flag("stopping") == true
         let hasCrashed: Bool = try request.query.flag("crashed") == true
         let hasServed: Bool = try request.query.flag("served") ?? true
+        let end: InstanceExit =
+            hasCrashed
+            ? .crash(hasServed: hasServed) : isExpectedBack ? .stop(hasServed: hasServed) : .removal
         let timeout: Duration = try .timeout(request.query.single("timeout") ?? "30s")
         let streamTime: Duration =
             try request.query.single("endStreams").map(Registration.streamTime)
@@ -71,18 +74,10 @@ struct InstancesRoute: Sendable {
         let before: OwnInstanceBody = try body(of: name, isStored: nil)
         try services.change { table, _ throws(Problem) in
             guard table[name]?.isRegistered != false else { throw .instanceOfSettings(name) }
-            if hasCrashed || isExpectedBack {
-                table.noteEnd(
-                    of: name,
-                    hasCrashed: hasCrashed,
-                    hasServed: hasServed,
-                    at: MonotonicClock.now
-                )
-            }
             if isStopping {
                 for application in table[name]?.applications ?? [] { application.noteStopping() }
             }
-            table.remove(name, streamsEnd: MonotonicClock.now + streamTime)
+            table.remove(name, by: end, streamsEnd: MonotonicClock.now + streamTime)
         }
         return .task(.instances(after: timeout)) {
             await services.wait(atMost: timeout) { $0[name]?.drain != .removed }
