@@ -42,7 +42,10 @@ package struct Assessment: Sendable {
                 $0.state == .dead || $0.state == .left && $0.isAbsent && !spare.contains($0.name)
             } == true
         let sites: [FindingBody]? = facts.gateways?.findings(among: members ?? [], at: facts.time)
-        find(in: facts, beside: (sites ?? []) + redundancy.findings)
+        find(
+            in: facts,
+            beside: (sites ?? []) + redundancy.findings + (facts.gateways?.reminders ?? [])
+        )
         if facts.viewpoint == .outside { unchecked += members?.announcedTroubles ?? [] }
         let services: [PromiseCheck] = facts.services.known?.promises(among: members ?? []) ?? []
         let gossiped: [PromiseCheck] =
@@ -100,7 +103,11 @@ package struct Assessment: Sendable {
         if let services = value(of: facts.services) {
             let starved: [String] = (findings + nodes + facts.shared).filter(\.disablesChecks)
                 .compactMap(\.member)
-            applications += ServiceRules(services: services, starved: Set(starved)).findings
+            let ending: [String] = (facts.members.known ?? facts.surveyed ?? []).notable
+                .filter { !$0.isServing }.map(\.name)
+            applications +=
+                ServiceRules(services: services, starved: Set(starved), ending: Set(ending))
+                .findings
             applications += facts.missingRecords.findings
             unchecked += facts.missingRecords.unchecked
         }

@@ -51,11 +51,14 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case checkRedirected = "check-redirected"
     case newAddressFailing = "new-address-failing"
     case recordRefused = "record-refused"
+    case instanceDrained = "instance-drained"
+    case siteInMaintenance = "site-in-maintenance"
 
     // MARK: Job queues
 
     case queueWithoutWorker = "queue-without-worker"
     case queueBehind = "queue-behind"
+    case queuePaused = "queue-paused"
     case queueFilling = "queue-filling"
     case jobsFailing = "jobs-failing"
     case jobsDead = "jobs-dead"
@@ -204,7 +207,7 @@ extension FindingCode {
             .newAddressFailing, .recordRefused:
             .service
         case .queueWithoutWorker, .queueBehind, .queueFilling, .jobsFailing, .jobsDead,
-            .jobsOnOneDisk, .holderAway, .holderSick, .jobsDamaged, .noHolder:
+            .jobsOnOneDisk, .holderAway, .holderSick, .jobsDamaged, .noHolder, .queuePaused:
             .queue
         case .redundancyLost: .redundancy
         default: .nodes
@@ -256,7 +259,7 @@ extension FindingCode {
         case .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing: Row(.warning)
         case .serviceMissing: Row(.error)
         case .serviceCrashing, .serviceHanging, .sitesDiffer: Row(.warning)
-        case .checkRedirected: Row(.note)
+        case .checkRedirected, .instanceDrained, .siteInMaintenance, .queuePaused: Row(.note)
         case .newAddressFailing: Row(.warning)
         case .recordRefused: Row(.warning)
         case .queueWithoutWorker, .queueBehind, .queueFilling, .jobsFailing, .jobsDead:

@@ -12,7 +12,9 @@ struct QueueRules {
     let facts: QueueFacts
 
     var findings: [FindingBody] {
-        let ofQueues = [withoutWorker, behind, failing, damaged, filling, onOneDisk, deadLetters]
+        let ofQueues = [
+            withoutWorker, behind, paused, failing, damaged, filling, onOneDisk, deadLetters,
+        ]
         return withoutHolder + stoppedHolders + ofQueues.flatMap { $0 }
     }
 
@@ -110,6 +112,24 @@ struct QueueRules {
                 ]
             )
         }
+    }
+
+    /// A reminder, until a job has waited for longer than the queue allows.
+    private var paused: [FindingBody] {
+        let all: [FindingBody] = facts.queues.filter(\.isPaused).map { queue in
+            let isLate: Bool =
+                queue.waiting > 0 && queue.oldestSeconds ?? 0 >= queue.maxWaitSeconds ?? .max
+            return FindingBody(
+                .queuePaused,
+                as: isLate ? .warning : nil,
+                about: queue.name,
+                "The queue \(queue.name) is paused"
+                    + (queue.waiting > 0 ? ", and \(Self.backlog(of: queue))." : "."),
+                advice: "To end the pause: pingctl queues unpause \(queue.name).",
+                evidence: queue.settings?.maxWait.map { ["Its setting maxWait is \($0)."] } ?? []
+            )
+        }
+        return firstFindings(of: all.bySeverity) { $0 }
     }
 
     private var failing: [FindingBody] {

@@ -105,6 +105,8 @@ struct ServiceRules: Sendable {
     let services: [ServiceFacts]
     /// The members whose checks fail for a lack of descriptors, whatever the application does.
     let starved: Set<String>
+    /// The members that stop or leave, and have drained their instances for that.
+    var ending: Set<String> = []
 
     var findings: [FindingBody] {
         var all: [FindingBody] = []
@@ -112,6 +114,7 @@ struct ServiceRules: Sendable {
             let isUp: Bool = !service.healthyMembers.isEmpty
             for case var finding? in [
                 isUp ? failures(service) : outage(service), redirects(service), changes(service),
+                isUp ? drains(service) : nil,
             ] {
                 finding.subject = service.name
                 all.append(finding)
@@ -144,6 +147,19 @@ struct ServiceRules: Sendable {
                 + "because the new one fails its check.",
             advice:
                 "Keep the old application running, and start the new one or correct its address."
+        )
+    }
+
+    private func drains(_ service: ServiceFacts) -> FindingBody? {
+        let drained: [ServiceFacts.Instance] = service.notable.filter {
+            $0.health == .paused && !$0.isStarting && !ending.contains($0.member)
+        }
+        guard !drained.isEmpty else { return nil }
+        return FindingBody(
+            .instanceDrained,
+            since: drained.map(\.since).min(),
+            "The service \(service.name) is drained at \(drained.map(\.label).inWords).",
+            advice: "To end a drain, type on its host: pingctl services resume \(service.name)"
         )
     }
 

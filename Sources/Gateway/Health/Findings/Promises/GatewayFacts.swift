@@ -67,6 +67,24 @@ package struct GatewayFacts: Sendable {
         ]
     }
 
+    /// A note for each site that is in maintenance at some gateway.
+    var reminders: [FindingBody] {
+        var closed: [String: [String]] = [:]
+        for case (let gateway, .checked(let faults)) in reports {
+            for (host, fault) in faults where fault == .maintenance {
+                closed[host, default: []].append(gateway)
+            }
+        }
+        return firstFindings(of: closed.sorted { $0.key < $1.key }) { host, gateways in
+            FindingBody(
+                .siteInMaintenance,
+                about: host,
+                "\(host) is in maintenance at \(gateways.sorted().inWords).",
+                advice: "To open the site, remove it from the setting maintenance, and reload."
+            )
+        }
+    }
+
     /// Names the sites without a gateway, unless their gateways may only be restarting.
     func findings(among members: MemberIndex, at now: Int64) -> [FindingBody] {
         guard members.notable.contains(where: { $0.isAbsent && $0.tags.isGateway }) else {
