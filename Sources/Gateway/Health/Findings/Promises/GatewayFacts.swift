@@ -57,11 +57,14 @@ package struct GatewayFacts: Sendable {
         }
     }
 
-    /// What some gateways cannot tell, a sentence at most.
+    /// What the gateways cannot tell, a sentence each.
     var unseen: [String] {
+        let outside: [String] =
+            !isClusterWide || sites.isEmpty
+            ? [] : ["Whether visitors reach the sites: nothing has looked at them from outside."]
         let unable: [String] = reports.filter { $1 == .unable }.keys.sorted()
-        guard !unable.isEmpty else { return [] }
-        return [
+        guard !unable.isEmpty else { return outside }
+        return outside + [
             "Whether \(unable.inWords) can serve visitors with a trusted certificate: that takes "
                 + "lanes, and a pingd after 0.5.0 there."
         ]
@@ -80,7 +83,7 @@ package struct GatewayFacts: Sendable {
                 .siteInMaintenance,
                 about: host,
                 "\(host) is in maintenance at \(gateways.sorted().inWords).",
-                advice: "To open the site, remove it from the setting maintenance, and reload."
+                advice: "To open the site, remove it from public-maintenance, and reload."
             )
         }
     }
