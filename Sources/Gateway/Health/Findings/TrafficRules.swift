@@ -19,7 +19,7 @@ package struct TrafficFacts: Sendable {
         /// Milliseconds since 1970.
         let since: Int64
 
-        /// The time since the latest failure, and the requests that have succeeded in it.
+        /// The time since the latest failure, and the like requests that have succeeded in it.
         package var calm: Duration = .zero
         package var successes: Int = 0
         /// Whether the service has a healthy instance now.
@@ -147,8 +147,11 @@ struct TrafficRules {
         let reasons: [String] = all.flatMap(\.reasons).filter { seen.insert($0).inserted }
         let shown: ArraySlice<String> = reasons.prefix(Self.shownReasons)
         let counts: [String] = all.prefix(Self.shownCounts + Self.shownReasons - shown.count).map {
-            "\($0.instance ?? "In all"): \($0.failed) of \($0.requests) failed in the last "
-                + "minute (\($0.codes.joined(separator: ", ")))."
+            let count: String =
+                $0.failed == 0
+                ? "the last one failed \(roughly($0.calm)) ago"
+                : "\($0.failed) of \($0.requests) failed in the last minute"
+            return "\($0.instance ?? "In all"): \(count) (\($0.codes.joined(separator: ", ")))."
         }
         return FindingBody(
             .requestsFailing,

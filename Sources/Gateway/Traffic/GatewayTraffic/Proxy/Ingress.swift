@@ -65,6 +65,7 @@ struct Ingress: ~Copyable {
         self.request = request
         self.entrance = entrance
         self.outcome = outcome
+        self.outcome.isChange = method.isChange
         self.destination = destination
         self.key = key
         self.proxy = proxy

@@ -89,6 +89,7 @@ final class RequestMonitor: NodeFeature {
         guard let service = outcome.service else { return }
         let now: Instant = MonotonicClock.now
         var result = RequestResult(status: outcome.status ?? 0, failure: outcome.failure)
+        result.isChange = outcome.isChange
         let response = outcome.response
         if let response {
             result.setWait(nanoseconds: response.at.nanoseconds - outcome.start.nanoseconds)

@@ -36,6 +36,8 @@ struct RequestOutcome: Sendable {
     /// Where the last attempt went.
     var instance: TrafficSeries?
     var attempts: Int = 0
+    /// Whether the method is one that changes something, like POST.
+    var isChange: Bool = false
     /// The status that the client got; `nil` without a response, and for a connection.
     var status: Int?
     /// How the client has gone, if the error is `clientLeft` or the protocol was another.
@@ -118,5 +120,15 @@ extension Head {
             return true
         }
         return status.code == 101
+    }
+}
+
+extension HTTPMethod {
+    /// Whether the method is not safe (RFC 9110 §9.2.1).
+    var isChange: Bool {
+        switch self {
+        case .put, .delete: true
+        default: !isIdempotent
+        }
     }
 }

@@ -24,7 +24,7 @@ extension TrafficFacts {
                 since: clock - time.nanoseconds / 1_000_000
             )
             found.calm = tally.watch.calmTime(at: seen.time) ?? .zero
-            found.successes = tally.watch.successes
+            found.successes = tally.watch.hasStreak(at: seen.time) ? 0 : tally.watch.successes
             found.isServiceUp = seen.healthy.contains { $0.service == key.service }
             found.reasons = latest.filter { !found.isOutdated($0.code) }
                 .compactMap(\.reason?.sentence)

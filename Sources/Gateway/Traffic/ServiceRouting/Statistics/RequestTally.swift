@@ -36,6 +36,8 @@ package struct RequestFailure: Equatable, Sendable {
 package struct RequestResult: Sendable {
     let status: Int
     package let failure: RequestFailure?
+    /// Whether the method is one that changes something, like POST.
+    package var isChange: Bool = false
     private(set) var bucket: Int?
     private(set) var seconds: Double = 0
 
@@ -97,9 +99,10 @@ package struct RequestTally: Sendable {
         seconds += result.seconds
         lastUse = now
         if let failure = result.failure {
-            return watch.fail(ended.requests + latest.statistics.requests, failure, at: now)
+            let number: Int = ended.requests + latest.statistics.requests
+            return watch.fail(number, failure, isChange: result.isChange, at: now)
         }
-        if result.bucket != nil { watch.succeed(at: now) }
+        if result.bucket != nil { watch.succeed(isChange: result.isChange, at: now) }
         return false
     }
 
@@ -118,7 +121,21 @@ package struct RequestTally: Sendable {
 ///
 /// The rules count requests instead of seconds. An ejected instance gets so few requests that its
 /// failures would vanish in a share of the last minute.
+///
+/// Reads and changes each have a *streak*, since pages that work say nothing about orders. When two
+/// in a row have failed, the trouble lasts until one succeeds, or the next one is long overdue.
 package struct FailureWatch: Sendable {
+    /// The failures of one kind of request since its last success.
+    private struct Streak: Sendable {
+        let last: Instant
+        /// Twice the longest time between two of them; `nil` after the first.
+        let patience: Duration?
+
+        func lasts(at now: Instant) -> Bool { patience.map { now - last < $0 } == true }
+    }
+
+    /// Failures that lie further apart make no streak.
+    private static let longestGap: Duration = .seconds(900)
     private static let rules: [(failures: Int, among: Int)] = [(2, 20), (5, 1_000)]
     private static let keptFailures: Int = 5
     /// Long enough for five failures with an ejection after each.
@@ -130,6 +147,8 @@ package struct FailureWatch: Sendable {
 
     private var failures: [(request: Int, at: Instant, failure: RequestFailure)] = []
     private var trouble: (start: Instant, last: Instant)?
+    private var reads: Streak?
+    private var changes: Streak?
     /// The requests that have succeeded since the latest failure.
     package private(set) var successes: Int = 0
 
@@ -140,19 +159,35 @@ package struct FailureWatch: Sendable {
 
     /// For how long requests have been failing; `nil` if they are not.
     package func failingTime(at now: Instant) -> Duration? {
-        trouble.flatMap { now - $0.last < Self.expiry ? now - $0.start : nil }
+        trouble.flatMap { now - $0.last < Self.expiry || hasStreak(at: now) ? now - $0.start : nil }
+    }
+
+    /// Whether the latest reads, or the latest changes, have all failed.
+    package func hasStreak(at now: Instant) -> Bool {
+        reads?.lasts(at: now) == true || changes?.lasts(at: now) == true
     }
 
     /// How long ago the latest failure was.
     package func calmTime(at now: Instant) -> Duration? { failures.last.map { now - $0.at } }
 
-    mutating func succeed(at now: Instant) {
+    mutating func succeed(isChange: Bool, at now: Instant) {
         successes += 1
-        if let last = trouble?.last, now - last >= Self.recovery { trouble = nil }
+        if isChange { changes = nil } else { reads = nil }
+        guard let last = trouble?.last, now - last >= Self.recovery else { return }
+        if !hasStreak(at: now) { trouble = nil }
     }
 
     /// Returns whether the trouble begins with this failure.
-    mutating func fail(_ request: Int, _ failure: RequestFailure, at now: Instant) -> Bool {
+    mutating func fail(_ request: Int, _ failure: RequestFailure, isChange: Bool, at now: Instant)
+        -> Bool
+    {
+        let start: Instant? = failingTime(at: now) == nil ? nil : trouble?.start
+        let patience: Duration? = (isChange ? changes : reads).flatMap { former in
+            let gap: Duration = now - former.last
+            return gap > Self.longestGap ? nil : max(gap * 2, former.patience ?? .zero)
+        }
+        let streak = Streak(last: now, patience: patience)
+        if isChange { changes = streak } else { reads = streak }
         failures.removeAll { now - $0.at > Self.memory }
         if failures.count == Self.keptFailures { failures.removeFirst() }
         failures.append((request, now, failure))
@@ -160,8 +195,7 @@ package struct FailureWatch: Sendable {
         let isFrequent: Bool = Self.rules.contains { rule in
             failures.count { request - $0.request < rule.among } >= rule.failures
         }
-        guard isFrequent else { return false }
-        let start: Instant? = failingTime(at: now) == nil ? nil : trouble?.start
+        guard isFrequent || patience != nil else { return false }
         trouble = (start ?? now, now)
         return start == nil
     }
