@@ -31,11 +31,11 @@ struct FullDiskTests {
         let file = folder.database
         let other = folder.path + "/other/journal.sqlite"
         let lines = [
-            "full: the disk of \(file) is full; free some space, goes on: true",
+            "full: the disk of \(file) is full; free some space or inodes, goes on: true",
             "still full: true", "readable: true", "says so: true", "consumed: true",
             "goes on: true",
             "kept: true, some: true",
-            "a new one: the disk of \(other) is full; free some space",
+            "a new one: the disk of \(other) is full; free some space or inodes",
             "kept: true", "",
         ]
         #expect(outcome.output == lines.joined(separator: "\n"), "\(outcome.errors)")

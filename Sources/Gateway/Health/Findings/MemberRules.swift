@@ -125,7 +125,7 @@ struct MemberRules: Sendable {
         return [
             "No member has ever answered at \(silent.inWords) of --join, so a part of the cluster "
                 + "may be missing (\(first): \(reason)). Check the network, or remove unused "
-                + "addresses from the list."
+                + "addresses from the list and restart this node."
         ]
     }
 

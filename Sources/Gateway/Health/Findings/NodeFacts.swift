@@ -41,6 +41,8 @@ package struct NodeFacts: Sendable {
     package var joinState: JoinState = .settled
     /// Why the last attempt to join failed, as `ADDRESS: REASON` without a full stop.
     package var joinFailures: [String] = []
+    /// The keyring file, if it lacks the key of the settings, which is then ignored.
+    package var overridingKeyring: String?
     /// The Alertmanagers that wait for this node before they notify.
     package var delayedAlertmanagers: Int = 0
     /// Whether the roster is complete.

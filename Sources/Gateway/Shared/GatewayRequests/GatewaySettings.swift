@@ -65,6 +65,8 @@ package struct GatewaySettings: Sendable {
     package var hasLanes = false
     /// The node's label and use of its keys, for `ForeignViews`.
     package var envelope = GossipEnvelope()
+    /// The keyring file, if the node uses its keys instead of another one in the setting `key`.
+    package var overridingKeyring: String?
     /// The version of the program, for `GET /self`.
     package var version: String
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Glibc
 package import Reactor
 
 /// Why a journal could not be opened, or did not carry out an operation.
@@ -63,6 +64,8 @@ extension JournalError: CustomStringConvertible {
     /// A sentence for the operator, without a full stop: what is wrong, where, and what to do.
     package var description: String {
         switch self {
+        case .directory(let path, let errno) where [ENOSPC, EDQUOT].contains(errno.code):
+            JournalError.diskFull(file: path).description
         case .directory(let path, let errno):
             "the data directory \(path) cannot be used: \(errno); name one that this user may "
                 + "write to"
@@ -79,7 +82,7 @@ extension JournalError: CustomStringConvertible {
                 + "file and those beside it away"
         case .cannotOpen(let file, let words):
             "\(file) cannot be opened (\(words)); let this user read and write it"
-        case .diskFull(let file): "the disk of \(file) is full; free some space"
+        case .diskFull(let file): "the disk of \(file) is full; free some space or inodes"
         case .noRoomForBackup(let directory, let needed, let free):
             "a backup needs \((needed - 1) >> 20 + 1) MiB on the disk of \(directory), which has "
                 + "\(free >> 20) MiB; free some space"

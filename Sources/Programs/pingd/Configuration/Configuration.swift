@@ -278,6 +278,7 @@ extension Configuration {
             joinOnce && !isObserver ? .joinOnce : discover == nil ? .joinList : .discovery
         settings.announces = true
         settings.hasLanes = node.lanes
+        if let key, !keys.contains(key) { settings.overridingKeyring = keyringPath }
         settings.envelope.label = node.label
         settings.envelope.encrypts = node.verifyOutgoing
         return settings

@@ -138,7 +138,8 @@ extension MemberCause {
         case .oneWay:
             return "Check the firewalls and routes to \(host), \(port), TCP and UDP."
         case .unreachable:
-            return "Check whether \(host) runs, then the network and the firewalls between."
+            return "Check whether \(host) runs, then the network and the firewalls between. If it "
+                + "is gone for good, \(forgetting(member))."
         case .otherKey:
             return
                 "Compare the keys of \(member) with those of the others. On each, run pingctl keys."

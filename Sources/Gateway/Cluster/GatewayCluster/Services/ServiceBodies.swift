@@ -29,7 +29,7 @@ extension InstanceBody {
         note = instance.offer.isRedirected ? "The check passes only by a redirect." : nil
         if instance.offer.isOutdated { note = "The new address fails; the former one serves." }
         if instance.offer.scheme == .https, instance.offer.state == .failing(.refused) {
-            note = "A certificate that the member does not trust has the same effect."
+            note = Self.distrust
         }
         guard instance.isSummary else { return }
         weight = nil
@@ -39,8 +39,14 @@ extension InstanceBody {
     /// The member, and the id if there is one: `web1/blue`.
     package var label: String { id.map { "\(member)/\($0)" } ?? member }
 
-    /// The instance and the reason, as one sentence of a list.
-    package var sentence: String { "\(label): \(reason ?? "The instance is healthy.")" }
+    /// The instance and the reason, as one entry of a list.
+    package var sentence: String {
+        let text: String = "\(label): \(reason ?? "The instance is healthy.")"
+        return note == Self.distrust ? "\(text) \(Self.distrust)" : text
+    }
+
+    private static let distrust: String =
+        "A certificate that the member does not trust has the same effect; see upstream-ca."
 }
 
 extension ServiceInstance {

@@ -18,6 +18,8 @@ package struct DiagnosisRoutes: NodeFeature {
     private let server: ServerReference
 
     package init(_ selfCheck: SelfCheck, _ settings: GatewaySettings, _ server: ServerReference) {
+        var selfCheck: SelfCheck = selfCheck
+        selfCheck.overridingKeyring = settings.overridingKeyring
         let access: NodeAccess = selfCheck.access
         self.selfCheck = selfCheck
         self.server = server

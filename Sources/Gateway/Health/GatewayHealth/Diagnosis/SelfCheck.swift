@@ -100,6 +100,7 @@ package struct SelfCheck: Sendable {
     let tokens: RefusedTokens
     let editor: MetadataEditor
     let nodeProbe: NodeProbe
+    var overridingKeyring: String?
     let recent = RecentCounts(start: MonotonicClock.now)
     private let probe = JournalProbe()
     private let forming = FormingWatch()
@@ -196,6 +197,7 @@ package struct SelfCheck: Sendable {
     }
 
     private func addOwnParts(to facts: inout NodeFacts) {
+        facts.overridingKeyring = overridingKeyring
         facts.refusedTokens = tokens.persisting(at: MonotonicClock.now)
         facts.droppedTags = editor.present.dropped(of: [.sites, .lostServices])
         facts.lacksRoomForJobTag = queues.lacksRoomForTag

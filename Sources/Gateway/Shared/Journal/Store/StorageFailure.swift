@@ -47,8 +47,15 @@ struct StorageFailure: Error, Equatable {
         case EROFS: .readOnly(file: file)
         // The index of the log cannot grow (SQLITE_IOERR_SHMSIZE): there is no room either.
         case _ where code == 10 | 19 << 8: .diskFull(file: file)
-        case _ where primary == 14: .cannotOpen(file: file, words)
+        // SQLite tries again read-only, and so loses the first reason.
+        case _ where primary == 14:
+            Self.lacksInodes(at: file) ? .diskFull(file: file) : .cannotOpen(file: file, words)
         default: .inputOutput(file: file, words)
         }
+    }
+
+    private static func lacksInodes(at path: String) -> Bool {
+        var disk = statvfs()
+        return statvfs(path, &disk) == 0 && disk.f_files > 0 && disk.f_favail == 0
     }
 }
