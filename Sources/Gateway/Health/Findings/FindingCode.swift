@@ -96,6 +96,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case messagesFailing = "messages-failing"
     case descriptorsLow = "descriptors-low"
     case connectionsRefused = "connections-refused"
+    case apiFailing = "api-failing"
     case tokenRefused = "token-refused"
     case certificateUntrusted = "certificate-untrusted"
     case certificateExpires = "certificate-expires"
@@ -289,6 +290,11 @@ extension FindingCode {
         case .connectionsRefused: Row(.warning, causes: [.error(.descriptorsLow)])
         case .certificateExpires, .certificateFailing, .certificateImpossible: Row(.warning)
         case .certificatesUnshared, .certificateFiles, .certificateUntrusted: Row(.warning)
+        case .apiFailing:
+            Row(
+                .warning,
+                causes: [.messagesFailing, .requestsFailing, .journalFailing].map(Cause.finding)
+            )
         case .tokenRefused: Row(.warning)
         case .packetsLost: Row(.warning)
         case .packetsDropped: Row(.warning)

@@ -92,6 +92,7 @@ package struct NodeFacts: Sendable {
     package var sites = SiteFacts()
     /// What programs keep asking for with a token that the node refuses.
     package var refusedTokens: [RefusedToken] = []
+    package var apiFailures: APIFailures?
 
     package init(name: String) { self.name = name }
 
@@ -128,6 +129,30 @@ package struct RefusedToken: Equatable, Sendable {
             advice: "Give the program that sends them a token that permits this, or correct "
                 + "http-token-file on \(node) and reload.",
             evidence: ["\(count) requests were refused."]
+        )
+    }
+}
+
+/// The responses of a node's API with a status of 5xx, while they keep coming.
+package struct APIFailures: Equatable, Sendable {
+    package let failed: UInt64
+    package let responses: UInt64
+    /// The pattern of the route with the most.
+    package let route: String
+
+    package init(_ failed: UInt64, of responses: UInt64, mostAt route: String) {
+        self.failed = failed
+        self.responses = responses
+        self.route = route
+    }
+
+    func finding(at node: String) -> FindingBody {
+        FindingBody(
+            .apiFailing,
+            of: node,
+            "The API of \(node) has failed \(failed) of \(responses) requests in the last 5 min, "
+                + "most of them at \(route).",
+            advice: "Read the errors that its clients get; each names its cause."
         )
     }
 }

@@ -4,22 +4,19 @@ import GatewayAPI
 import TextForms
 
 /// Finds what is full, failing or slow at one node.
-///
-/// The bounds are those of the alerts in `scripts/packaging/pingd.rules.yml`.
 enum NodeRules {
     /// The health score from which a node does badly.
     static let poorHealth = 3
-    /// How long a node may look for its cluster before that is a finding: a healthy one joins at
-    /// once.
-    static let joinTime = Duration.seconds(2)
     /// With no more free descriptors than these, some connections already fail.
     private static let spareDescriptors: UInt64 = 4
 
     static func findings(_ node: NodeFacts) -> [FindingBody] {
         [
-            joining(node), address(node), ownState(node), packets(node), descriptors(node),
+            JoinRules.findings(node), address(node), ownState(node), packets(node),
+            descriptors(node),
             certificate(node), messages(node), notificationOrder(node), reload(node),
             accessLog(node), buffer(node), refusedGateways(node),
+            node.apiFailures.map { [$0.finding(at: node.name)] } ?? [],
             node.refusedTokens.map { $0.finding(at: node.name) },
             QueueRules.unannounced(node), QueueRules.ofDisk(node), CertificateRules(node).all,
             node.storage.map { StorageRules($0, node).all } ?? [], TrafficRules(node: node).own,
@@ -31,7 +28,7 @@ enum NodeRules {
         var gaps: [String] = uncheckedWork(node)
         if node.joinState == .leaving { gaps.append("\(node.name) is leaving its cluster.") }
         // In its first seconds, a node that others reject has no finding yet.
-        let isEarly: Bool = node.joinState == .searching && node.uptime <= joinTime
+        let isEarly: Bool = node.joinState == .searching && node.uptime <= JoinRules.joinTime
         if node.joinState == .first || isEarly && node.knowsMembers,
             let failure = node.joinFailures.first
         {
@@ -116,56 +113,6 @@ enum NodeRules {
                 advice: "On \(node.name), add \(gateways.inWords) to service-allow, and reload."
             )
         }
-    }
-
-    private static func waiting(_ node: NodeFacts, _ address: String) -> FindingBody {
-        FindingBody(
-            .notJoined,
-            of: node.name,
-            "\(node.name) is not ready, because members still list its name at \(address).",
-            advice: "If a node runs there, give one of the two another --name. Otherwise wait."
-        )
-    }
-
-    private static func searching(_ node: NodeFacts) -> FindingBody {
-        FindingBody(
-            .notJoined,
-            as: .note,
-            of: node.name,
-            "\(node.name) has just started, and is still looking for the members of its cluster.",
-            advice: "Ask again in a few seconds."
-        )
-    }
-
-    private static func joining(_ node: NodeFacts) -> [FindingBody] {
-        if case .listedElsewhere(let address) = node.joinState { return [waiting(node, address)] }
-        let isRefused: Bool = node.joinState == .refused
-        guard isRefused || node.joinState == .searching, node.uptime > joinTime else {
-            return node.knowsMembers ? [] : [searching(node)]
-        }
-        let reasons: [String] = node.joinFailures.map(\.asSentence)
-        let summary =
-            isRefused
-            ? "\(node.name) was refused by the cluster that it is to join."
-            : "\(node.name) has reached no member of its cluster since its start."
-        let keyring: String? = node.overridingKeyring.map {
-            " The setting key is ignored, because the keyring file \($0) has other keys; to use "
-                + "the setting, delete that file and restart."
-        }
-        return [
-            FindingBody(
-                .notJoined,
-                as: .error,
-                of: node.name,
-                ([summary] + reasons.prefix(1)).joined(separator: " "),
-                advice: isRefused
-                    ? "Read the log of that member. To watch the cluster without joining it, "
-                        + "use --observe instead of --join."
-                    : "Compare --join, --serf, --label and the key with those of a member. The "
-                        + "gossip port must be open for TCP and UDP.\(keyring ?? "")",
-                evidence: reasons
-            )
-        ]
     }
 
     private static func address(_ node: NodeFacts) -> [FindingBody] {

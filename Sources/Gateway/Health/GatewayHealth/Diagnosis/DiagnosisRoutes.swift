@@ -70,6 +70,7 @@ package struct DiagnosisRoutes: NodeFeature {
     /// Begins to sample the counters whose growth is a finding, and the regular self-checks.
     package func start() {
         selfCheck.recent.follow(selfCheck.access, selfCheck.counts)
+        selfCheck.api.follow(server)
         selfCheck.nodeProbe.start()
         timer.start()
     }

@@ -102,6 +102,7 @@ package struct SelfCheck: Sendable {
     let nodeProbe: NodeProbe
     var overridingKeyring: String?
     let recent = RecentCounts(start: MonotonicClock.now)
+    let api = APIWatch()
     private let probe = JournalProbe()
     private let forming = FormingWatch()
     private let rosterFacts = RosterFacts()
@@ -198,6 +199,7 @@ package struct SelfCheck: Sendable {
 
     private func addOwnParts(to facts: inout NodeFacts) {
         facts.overridingKeyring = overridingKeyring
+        facts.apiFailures = api.failures
         facts.refusedTokens = tokens.persisting(at: MonotonicClock.now)
         facts.droppedTags = editor.present.dropped(of: [.sites, .lostServices])
         facts.lacksRoomForJobTag = queues.lacksRoomForTag
