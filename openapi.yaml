@@ -7187,6 +7187,9 @@ components:
           type: string
           format: date-time
           description: When another member told these words; missing if they are this node's.
+        omitted:
+          type: integer
+          description: The further findings of this kind that the response leaves out, if any.
     Examination:
       type: object
       required: [ok, at, asked, answered, silent, findings]

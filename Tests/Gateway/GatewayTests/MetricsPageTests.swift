@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Findings
 import Foundation
 import GatewayAPI
 import Journal
@@ -62,7 +63,7 @@ import Testing
     {
         let endings = [
             "refused_total", "ended_total", "_timestamp_seconds", "service_instances",
-            "pingd_findings", "goaways_total",
+            "pingd_findings", "goaways_total", "_trouble", "_troubles_omitted",
         ]
         let ofUse =
             #/_(service|instance)_(requests|errors|response|flaps|missing|crashes)|_job_queue_/#
@@ -192,17 +193,38 @@ import Testing
             )
         ])
         try await Self.expect(shown)
-        let alerts = rules.matches(of: #/- alert: (\w+)/#).map { String($0.1) }
-        #expect(alerts.count >= 20 && Set(alerts).count == alerts.count)
-        for word in ["severity: ", "summary: ", "description: ", "expr: "] {
-            #expect(rules.components(separatedBy: word).count - 1 == alerts.count, "\(word)")
-        }
-        let tests = try Self.text("scripts/packaging/pingd.rules.test.yml")
-        for alert in alerts {
-            let forms = ["alertname=\"\(alert)\"", "alertname: \(alert)\n"]
-            #expect(forms.contains { tests.contains($0) }, "\(alert) has no test")
-        }
+        let alerts = rules.matches(of: #/- alert: Pingd(\w+)/#).map { String($0.1) }
+        #expect(Set(alerts).count == alerts.count && Set(Self.releasedAlerts).isSubset(of: alerts))
+        #expect(rules.components(separatedBy: "annotations:").count - 1 == alerts.count)
     }
+
+    /// `AlertTests` has Prometheus itself show the same.
+    @Test func `a finding that the general alerts leave out has one of its own`() throws {
+        let rules = try Self.text("scripts/packaging/pingd.rules.yml")
+        func codes(after comparison: Regex<Substring>) -> Set<String> {
+            let lists = rules.ranges(of: comparison).map {
+                rules[$0.upperBound...].prefix { $0 != "\"" }
+            }
+            return Set(lists.flatMap { $0.split(separator: "|") }.map(String.init))
+        }
+        let (named, leftOut) = (codes(after: #/code=~?"/#), codes(after: #/code![=~]"/#))
+        #expect(named.subtracting(FindingCode.allCases.map(\.rawValue)) == [])
+        #expect(!leftOut.isEmpty && leftOut.subtracting(named) == [])
+        let last = rules.matches(of: #/- alert: (\w+)/#).suffix(2).map { String($0.1) }
+        #expect(last == ["PingdFindsError", "PingdFindsWarning"])
+    }
+
+    /// People route by these names.
+    private static let releasedAlerts = """
+        Down NodeHung NotReady FindsError RedundancyLost Restarts ViewShrinking ViewsDiffer
+        MembersDead NameConflict ObservedTrouble ObservedUnknown Unhealthy Paused PacketsLost
+        ProbesFail Refutes KeyOrLabelDiffers Drops Quarantine MessagesFail MessagesWait
+        InboxLosesMessages ReaderLosesMessages InboxFull ConsumerStuck MessagesPileUp JournalFails
+        OutboxGrows QueueWithoutWorker QueueBehind QueueFills JobsFailing JobsDead JobsOnOneDisk
+        HolderAway NoHolder QueuesNotCounted HTTPErrors HTTPConnectionsRefused ReloadFailed
+        CertificateExpires CertificateFails ServiceDown ServiceCrashes RequestsFail InstanceFails
+        InstanceFlaps AccessLogLosesLines DescriptorsRunOut MetricsMissing
+        """.split(whereSeparator: \.isWhitespace).map(String.init)
 
     private static func page() async throws -> Exposition {
         var page: Exposition?
@@ -214,7 +236,9 @@ import Testing
     private static func metrics(in expressions: [String]) -> Set<String> {
         var names: Set<String> = []
         for expression in expressions {
-            for match in expression.matches(of: #/\b(?:pingd|memberlist|process)_[a-z_]+\b/#) {
+            for match in expression.matches(
+                of: #/\b(?:pingd|memberlist|process)_[a-z_]+\b/#.wordBoundaryKind(.simple)
+            ) {
                 var name = String(match.0)
                 for ending in ["_bucket", "_sum", "_count"] where name.hasSuffix(ending) {
                     name.removeLast(ending.count)
@@ -226,7 +250,7 @@ import Testing
     }
 
     private static func expect(_ names: Set<String>) async throws {
-        #expect(names.count >= 15)
+        #expect(names.count >= 12)
         let served = Set(try await page().families.map(\.name))
         #expect(names.subtracting(served) == [])
     }

@@ -9,6 +9,8 @@ import Testing
 private struct Scrape {
     var values: [String: String] = [:]
 
+    init() {}
+
     init(_ nodes: [NodeProcess], down: [NodeProcess] = []) throws {
         for node in down { values[#"up{job="pingd",instance="\#(node.name)"}"#] = "0" }
         for node in nodes {
@@ -28,7 +30,9 @@ private struct Scrape {
 }
 
 /// The alerts that fire in the last minute, when each scrape has lasted for its minutes.
-private func firing(after phases: [(minutes: Int, scrape: Scrape)]) throws -> [String] {
+private func firing(after phases: [(minutes: Int, scrape: Scrape)], by label: String = "alertname")
+    throws -> [String]
+{
     let series = Set(phases.flatMap(\.scrape.values.keys)).map { name in
         let words = phases.enumerated().map { index, phase in
             let hasEnded = index > 0 && phases[index - 1].scrape.values[name] != nil
@@ -52,7 +56,9 @@ private func firing(after phases: [(minutes: Int, scrape: Scrape)]) throws -> [S
     let result = try TestProgram(installed: "promtool").run(["test", "rules", path.path()])
     let said = result.output + result.errors
     try #require(result.status == 0 || said.contains("got:"), "\(said)")
-    return said.matches(of: /alertname="(\w+)"/).map { String($0.1) }.sorted()
+    return said.matches(of: try Regex<(Substring, Substring)>(#"\b\#(label)="([^"]+)""#)).map {
+        String($0.1)
+    }.sorted()
 }
 
 extension RealPrograms {
@@ -62,6 +68,35 @@ extension RealPrograms {
         /// Without the alerts that a busy machine can cause.
         private func alerts(_ phases: (minutes: Int, scrape: Scrape)...) throws -> [String] {
             try firing(after: phases).filter { !["PingdUnhealthy", "PingdPaused"].contains($0) }
+        }
+
+        /// Each case is a job of its own, in which two nodes see the trouble, or one its own.
+        @Test func `every error and warning gives one alert, also one of a later release`() throws {
+            let page = try String(
+                contentsOfFile: Installation.packagingFile("../../docs/operate/findings.md"),
+                encoding: .utf8
+            )
+            let codes = page.matches(of: /### `([a-z-]+)`/).map { String($0.1) } + ["unheard-of"]
+            try #require(codes.count > 100)
+            var (scrape, jobs) = (Scrape(), [String]())
+            for code in codes {
+                for (severity, member, subject) in [
+                    ("warning", "a", "x"), ("error", "a", ""), ("warning", "", ""),
+                    ("error", "c", "x"),
+                ] {
+                    let job = "\(code)/\(severity)/\(member)"
+                    jobs.append(job)
+                    for node in member == "a" ? ["a"] : ["a", "b"] {
+                        let own = #"job="\#(job)",instance="\#(node)""#
+                        let labels =
+                            #"code="\#(code)",severity="\#(severity)","#
+                            + #"member="\#(member)",subject="\#(subject)""#
+                        scrape.values[#"pingd_verdict{\#(own),member="\#(node)"}"#] = "2"
+                        scrape.values["pingd_trouble{\(own),\(labels)}"] = "1"
+                    }
+                }
+            }
+            #expect(try firing(after: [(12, scrape)], by: "job") == jobs.sorted())
         }
 
         private func wait(at node: NodeProcess, for text: String) throws {
@@ -91,7 +126,7 @@ extension RealPrograms {
             #expect(try alerts((70, healthy), (5, crashed), (2, retired)) == [])
         }
 
-        @Test func `an error that all nodes find is one critical alert after a minute`() throws {
+        @Test func `a death that all nodes find is one alert after a minute`() throws {
             let first = try NodeProcess.local("a")
             let others = try ["b", "c"].map {
                 try NodeProcess.local($0, ["--join", first.address])
@@ -104,8 +139,8 @@ extension RealPrograms {
                 try wait(at: node, for: #""code":"process-ended","severity":"error""#)
             }
             let dead = try Scrape(rest, down: [others[1]])
-            #expect(try !alerts((70, healthy), (1, dead)).contains("PingdFindsError"))
-            #expect(try alerts((70, healthy), (2, dead)).count { $0 == "PingdFindsError" } == 1)
+            #expect(try alerts((70, healthy), (1, dead)) == [])
+            #expect(try alerts((70, healthy), (15, dead)) == ["PingdDown", "PingdMembersDead"])
         }
 
         @Test func `the errors that the general alert leaves out have alerts of their own`() throws

@@ -120,7 +120,7 @@ struct ServiceRules: Sendable {
                 all.append(finding)
             }
         }
-        return Array(all.bySeverity.prefix(Self.findingLimit))
+        return firstFindings(of: all.bySeverity, limit: Self.findingLimit) { $0 }
     }
 
     private func failures(_ service: ServiceFacts) -> FindingBody? {

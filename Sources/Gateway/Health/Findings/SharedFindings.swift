@@ -126,7 +126,7 @@ struct FindingMerger {
 /// What stays the same while a problem lasts, and at each member that sees it.
 package struct FindingCause: Hashable, Sendable {
     fileprivate let code: String
-    fileprivate let members: [String]
+    package let members: [String]
     fileprivate let subject: String?
 }
 

@@ -235,7 +235,7 @@ struct StorageRules {
                     + ["The oldest expires in \(roughly(recipient.timeLeft))."]
             )
         }
-        return Array(findings.prefix(Self.shownRecipients))
+        return firstFindings(of: findings, limit: Self.shownRecipients) { $0 }
     }
 
     private func advice(_ reason: OutboxReason, for member: String) -> String {

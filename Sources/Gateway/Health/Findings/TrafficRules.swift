@@ -125,6 +125,7 @@ struct TrafficRules {
         var shown: [FindingBody] = Array(sorted.prefix(Self.limit))
         let rest: [String] = sorted.dropFirst(Self.limit).compactMap(\.subject)
         if !rest.isEmpty {
+            shown[Self.limit - 1].omitted = rest.count
             shown[Self.limit - 1].evidence.append("The same holds for \(rest.inWords).")
         }
         return shown

@@ -33,13 +33,15 @@ extension FindingBody {
     package var isNote: Bool { severity == Severity.note.rawValue }
 }
 
-/// Makes findings of the first twenty causes, and counts the rest in the last of them.
+/// Makes findings of the first causes, and counts the rest in the last of them.
 package func firstFindings<Cause>(
     of causes: [Cause],
+    limit: Int = 20,
     _ finding: (Cause) -> FindingBody
 ) -> [FindingBody] {
-    var findings: [FindingBody] = causes.prefix(20).map(finding)
+    var findings: [FindingBody] = causes.prefix(limit).map(finding)
     if causes.count > findings.count {
+        findings[findings.count - 1].omitted = causes.count - findings.count
         findings[findings.count - 1].evidence
             .append("\(causes.count - findings.count) more findings of this kind are not shown.")
     }

@@ -107,6 +107,8 @@ package struct FindingBody: APIBody {
     package var reportedBy: [String]?
     /// When another member told these words: RFC 3339 with milliseconds, UTC.
     package var reportedAt: String?
+    /// The further findings of this kind that the answer leaves out.
+    package var omitted: Int?
 
     package init(
         code: String,

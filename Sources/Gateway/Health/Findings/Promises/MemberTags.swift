@@ -55,6 +55,8 @@ package struct MemberTags: Sendable {
     var sharesFindings: Bool = false
     /// Whether the member announces findings, or that it could not check something.
     var hasFindings: Bool = false
+    /// The severity of the worst finding that the member announces.
+    package var announced: Severity?
     var hasDisk: Bool = false
     /// Whether the member has stopped serving the jobs on its disk.
     var hasStoppedJobs: Bool = false
@@ -73,6 +75,9 @@ package struct MemberTags: Sendable {
             .flatMap { Self.groupSizes.contains($0) ? $0 : nil }
         sharesFindings = tags[ReservedTag.findings.rawValue] != nil
         hasFindings = tags[ReservedTag.findings.rawValue].map { $0 != "0" } == true
+        announced = tags[ReservedTag.findings.rawValue]?.first.flatMap {
+            ["e": .error, "w": .warning][$0]
+        }
         hasDisk = tags[ReservedTag.jobs.rawValue] != nil
         hasStoppedJobs = tags[ReservedTag.jobs.rawValue]?.hasPrefix("s-") == true
     }

@@ -24,7 +24,11 @@ package struct DiagnosisRoutes: NodeFeature {
         self.selfCheck = selfCheck
         self.server = server
         foreign = ForeignViews(access, settings.envelope)
-        inquiry = RosterInquiry(access: access, history: selfCheck.history, miss: selfCheck.traffic.miss)
+        inquiry = RosterInquiry(
+            access: access,
+            history: selfCheck.history,
+            miss: selfCheck.traffic.miss
+        )
         findings = OwnFindings(selfCheck, inquiry: inquiry, editor: selfCheck.editor)
         timer = SelfCheckTimer(findings, interval: settings.selfCheckInterval)
         others = FindingCollector(access, interval: settings.selfCheckInterval)
@@ -61,7 +65,8 @@ package struct DiagnosisRoutes: NodeFeature {
             server: server,
             counts: selfCheck.counts,
             version: views.version,
-            findings: findings
+            findings: findings,
+            verdict: { [findings, timer] in findings.metrics(renewedEvery: timer.interval) }
         ).add(to: &routes)
     }
 

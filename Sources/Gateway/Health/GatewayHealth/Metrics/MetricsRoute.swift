@@ -26,6 +26,7 @@ struct MetricsRoute: Sendable {
     let version: String
     /// `nil` for an observer, which has no node to ask.
     let findings: OwnFindings?
+    let verdict: @Sendable () -> VerdictMetrics
     private let omitted = OmittedQueues()
 
     private var access: NodeAccess? { findings?.selfCheck.access }
@@ -62,14 +63,14 @@ struct MetricsRoute: Sendable {
         roster.servicesSoFar.write(to: &writer)
         (traffic?.snapshot(beside: roster.servicesSoFar) ?? TrafficSnapshot()).write(to: &writer)
         writer.write(traffic?.expectations ?? [])
-        findings?.write(to: &writer)
+        verdict().write(to: &writer)
         if queues != nil {
             let metrics = QueueMetrics(of: roster.localName, found.queues)
             metrics.write(to: &writer)
             omitted.count.add(UInt64(metrics.omitted), ordering: .relaxed)
         }
         var readings = counts.now(with: found.report)
-        // Alerts need `memberlist_node_instances` of an observer too, which has no node.
+        // An observer has no node, but a view that an alert compares with the others.
         for (state, count) in access == nil ? members : [] {
             readings.gauges[CountName.members(state).text] = count
         }

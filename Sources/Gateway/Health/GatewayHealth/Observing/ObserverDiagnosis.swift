@@ -21,6 +21,7 @@ struct ObserverDiagnosis: Sendable {
 
     let members: RosterSnapshot
     private let assessment: Assessment
+    private let index: MemberIndex
 
     var findings: [FindingBody] { assessment.findings }
     var unchecked: [String] { assessment.unchecked }
@@ -29,15 +30,19 @@ struct ObserverDiagnosis: Sendable {
     var promises: [PromiseBody] { assessment.promises }
     /// The numbers for alerts; they are missing while no member answers.
     var readings: Readings { Readings(Self.metrics, of: members.isComplete ? self : nil) }
+    var verdict: VerdictMetrics {
+        VerdictMetrics(verdict: assessment.verdict, findings: findings, members: index)
+    }
 
     /// `round` is `nil` until the first round of looks has ended.
     init(_ round: ClusterObserver.Round?, _ roster: Roster) {
         members = roster.soFar
         var facts = ClusterFacts(from: .outside)
         let known = RosterFacts()
+        index = known.members(of: members.snapshot)
         facts.gaps = round?.lookupFailures ?? []
         if let round, members.isComplete {
-            facts.members = .known(known.members(of: members.snapshot))
+            facts.members = .known(index)
             let former: [String: FormerMembers.Entry] = roster.formerMembers
             facts.unlistedLeaves = round.report.untaggedLeaves.filter { former[$0] == nil }
             facts.time = WallClock.microseconds / 1_000

@@ -70,7 +70,9 @@ package struct ObserverRoutes: Sendable {
             server: server,
             counts: counts,
             version: version,
-            findings: nil
+            findings: nil,
+            verdict: { [observer, roster] in ObserverDiagnosis(observer.latestRound, roster).verdict
+            }
         )
         .add(to: &router)
         SamplesRoute(sampler: sampler).add(to: &router)

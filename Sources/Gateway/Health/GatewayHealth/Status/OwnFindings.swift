@@ -7,7 +7,6 @@ import GatewayCluster
 import GatewayRequests
 import GatewayTraffic
 package import Memberlist
-import PrometheusText
 import Reactor
 import Synchronization
 import Wire
@@ -16,6 +15,7 @@ import Wire
 package final class OwnFindings: Sendable {
     private struct State: Sendable {
         var findings: [FindingBody] = []
+        var verdict: Verdict = .unknown
         var shared = SharedFindings()
         var latest: SelfCheck.Result?
         /// When this node first found each of the present problems.
@@ -69,6 +69,7 @@ package final class OwnFindings: Sendable {
             let starts = findings.map { ($0.cause, state.starts[$0.cause] ?? time) }
             state.starts = Dictionary(starts) { first, _ in first }
             state.latest = found
+            state.verdict = assessment.verdict
             state.findings = Self.dated(findings, by: state.starts)
             state.shared = SharedFindings(
                 state.findings,
@@ -148,15 +149,18 @@ package final class OwnFindings: Sendable {
         return state.withLock(\.shared).json
     }
 
-    func write(to writer: inout ExpositionWriter) {
-        let help = "Errors and warnings of this node's latest examination, as in status --local."
-        writer.begin(.gauge("pingd_findings", help))
-        let problems = state.withLock(\.findings).filter { !$0.isNote }
-        let kinds = Dictionary(grouping: problems) { [$0.code, $0.severity] }
-        for (kind, alike) in kinds.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
-            writer.sample(
-                UInt64(alike.count),
-                LabelText([("code", kind[0]), ("severity", kind[1])])
+    /// The last self-check; one that is long overdue is never well.
+    func metrics(renewedEvery interval: Duration) -> VerdictMetrics {
+        state.withLock { state in
+            guard let latest = state.latest else {
+                return VerdictMetrics(name: selfCheck.access.roster.localName)
+            }
+            let isOld: Bool = MonotonicClock.now - latest.time > interval * 3
+            return VerdictMetrics(
+                name: latest.report.name,
+                verdict: isOld && state.verdict == .well ? .unknown : state.verdict,
+                findings: state.findings,
+                members: latest.members
             )
         }
     }

@@ -32,7 +32,7 @@ package final class SelfCheckTimer: Sendable {
     private let own: OwnFindings
     private let recorder = FindingRecorder()
     /// The time between two self-checks of a quiet node, and between two entries of the history.
-    private let interval: Duration
+    let interval: Duration
     private let alarm = Alarm()
     private let memberAlarm = Alarm()
     private let state = Mutex(State())
@@ -78,7 +78,9 @@ package final class SelfCheckTimer: Sendable {
             let metadata = own.selfCheck.access.roster.localMember?.metadata
             let former = state.withLock { exchange(&$0.metadata, with: metadata) }
             let traffic: TrafficFeature = own.selfCheck.traffic
-            let isConcerned = traffic.hasUsers || own.hasInstances || traffic.lacksSites || own.selfCheck.history.hasUnreplacedMembers
+            let isConcerned =
+                traffic.hasUsers || own.hasInstances || traffic.lacksSites
+                || own.selfCheck.history.hasUnreplacedMembers
             guard former ?? metadata != metadata || isConcerned else { return }
             await check(records: false)
         }
