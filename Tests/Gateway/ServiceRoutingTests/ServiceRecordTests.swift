@@ -97,7 +97,9 @@ import Testing
         let old = ServiceRecord([api, db, try offer("gone", "a")], version: version)
         let next = [api, try offer("db", "a", .draining)]
         let known = KnownOffers(tag: tag(next, version.next), record: old)
-        #expect(try known.services == [api.name: [api], db.name: [offer("db", "", .draining)]])
+        #expect(try known.services == [api.name: [api], db.name: [offer("db", "a", .draining)]])
+        let failing = [api, try offer("db", "a", .failing(.refused))]
+        #expect(KnownOffers(tag: tag(failing, version.next), record: old).summarised == [db.name])
         let restarted = KnownOffers(tag: tag(next, RecordVersion(chance: 3), room: 30), record: old)
         #expect(restarted.summarised == [api.name] && restarted.mayHide(db.name))
     }

@@ -74,7 +74,7 @@ import Testing
         let back = try NodeProcess(
             "back",
             common + [
-                "--upstream", url, "--service", "web=\(url)", "--service", "cart=\(url)",
+                "--upstream", url, "--service", "web=\(url)", "--service", "cart/one=\(url)",
                 "--service", "db=tcp://127.0.0.1:\(database.listener.port)", "--service-allow",
                 "db=*",
             ]
@@ -93,6 +93,7 @@ import Testing
                 try front.ask("GET /services/\(service)").body.contains(#""healthy":\#(count)"#)
             }
         }
+        try eventually { try front.ask("GET /services/cart").body.contains(#""id":"one""#) }
         return (front, back)
     }
 

@@ -72,6 +72,7 @@ extension Roster {
             ends += catalog.forgetful(of: service).compactMap(\.outstanding?.end)
             for instance in catalog[service]?.instances ?? [] {
                 news.combine(instance.health)
+                news.combine(instance.isSummary)
                 if let end = follow(instance.member.name), mayReturn(instance) { ends.append(end) }
             }
         }

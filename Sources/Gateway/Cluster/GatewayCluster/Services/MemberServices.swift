@@ -84,17 +84,28 @@ struct OutstandingOffers: Sendable {
         guard isRunning(member), isBack || former.outstanding != nil else { return nil }
         end = former.outstanding?.end ?? now + Startup.limit
         services = (former.outstanding?.services ?? former.known.services)
-            .mapValues { $0.filter { $0.state == .healthy || $0.state == .draining } }
-            .filter { name, offers in
-                !offers.isEmpty
-                    && known.services[name]?.allSatisfy { $0.state == .starting } != false
+            .mapValues { offers in
+                offers.filter {
+                    ($0.state == .healthy || $0.state == .draining) && !known.hasChecked($0)
+                }
             }
+            .filter { !$1.isEmpty }
         guard now < end, !services.isEmpty else { return nil }
     }
 
     /// Empty after `end`.
     func offers(of name: ServiceName) -> [ServiceOffer] {
         MonotonicClock.now < end ? services[name] ?? [] : []
+    }
+}
+
+extension KnownOffers {
+    /// Whether the instance of an earlier process is listed again, with the result of a check.
+    fileprivate func hasChecked(_ former: ServiceOffer) -> Bool {
+        guard !summarised.contains(former.name) else { return false }
+        return services[former.name]?.contains {
+            $0.state != .starting && ($0.id == former.id || $0.id == nil || former.id == nil)
+        } == true
     }
 }
 

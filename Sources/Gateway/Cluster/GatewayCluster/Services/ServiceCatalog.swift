@@ -220,9 +220,21 @@ package final class ServiceCatalog: Sendable {
         }
     }
 
-    /// Whether the member had the service before its restart, and does not serve it again yet.
-    package func isOutstanding(_ name: ServiceName, at member: String) -> Bool {
-        members[MemberName(member)]?.outstanding?.offers(of: name).isEmpty == false
+    /// Whether the member had the instance before its restart, and does not serve it again yet.
+    package func isOutstanding(_ key: InstanceKey, of name: ServiceName) -> Bool {
+        members[MemberName(key.member)]?.outstanding?.offers(of: name).contains { $0.id == key.id }
+            == true
+    }
+
+    /// The members whose record, which has the ids of their instances, may come at any moment.
+    package func unnamed(in name: ServiceName) -> [String] {
+        let late: [MemberServices] = behind.filter {
+            $0.isAwaited && ($0.known.summarised.contains(name) || $0.known.mayHide(name))
+        }
+        let away: [ServiceInstance]? = index[name]?.withdrawn.filter {
+            $0.isSummary && !$0.member.isPresent
+        }
+        return late.map(\.member.name) + (away ?? []).map(\.member.name)
     }
 
     /// When `mayHide` next changes without a new catalogue; `nil` for never.

@@ -26,12 +26,20 @@ struct StickyHome {
         guard let key, !key.needsAllMembers else { return nil }
         let roster: Roster = traffic.roster
         let catalog: ServiceCatalog = roster.servicesSoFar
+        let serving: [Candidates.Instance] = catalog[name]?[isTCP: isTCP].all ?? []
+        // Just after a start, of that member or of this node, any of its instances may be the one.
+        if let unnamed = catalog.unnamed(in: name).first(where: roster.isRestarting),
+            !key.names(oneOf: serving)
+        {
+            (member, candidates) = (unnamed, nil)
+            return
+        }
         let interrupted: [Candidates.Instance] = catalog.interrupted(name)
             .filter { instance in
                 let member: String = instance.member.name
                 let isOperatorsDrain: Bool =
                     instance.health == .draining && !roster.isEnding(member)
-                    && !catalog.isOutstanding(name, at: member)
+                    && !catalog.isOutstanding(InstanceKey(member, instance.offer.id), of: name)
                 return (instance.offer.scheme == .tcp) == isTCP && !isOperatorsDrain
                     && roster.isRestarting(member)
             }
@@ -39,13 +47,19 @@ struct StickyHome {
         guard hasFailed || !interrupted.isEmpty || traffic.access.node.routes.hasUnreachable else {
             return nil
         }
-        let serving: [Candidates.Instance] = catalog[name]?[isTCP: isTCP].all ?? []
         guard let home = key.home(among: Candidates(serving + interrupted)),
             roster.isRestarting(home.key.member)
         else { return nil }
         member = home.key.member
-        let isThere: Bool = roster.isPresent(member) && !catalog.isOutstanding(name, at: member)
+        let isThere: Bool = roster.isPresent(member) && !catalog.isOutstanding(home.key, of: name)
         candidates = isThere ? Candidates([home]) : nil
+    }
+}
+
+extension Affinity {
+    fileprivate func names(oneOf instances: [Candidates.Instance]) -> Bool {
+        guard case .instance(let digest) = self else { return false }
+        return instances.contains { digest.matches($0.key) }
     }
 }
 

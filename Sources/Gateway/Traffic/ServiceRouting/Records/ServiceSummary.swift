@@ -151,6 +151,15 @@ package struct KnownOffers: Sendable {
         for entry in entries {
             let wasHealthy: Bool? = services[entry.name]?.contains { $0.state == .healthy }
             guard wasHealthy != (entry.state == .healthy) else { continue }
+            // Draining has the last rank, so all instances drain; sticky clients need their ids.
+            if entry.state == .draining, let former = services[entry.name] {
+                services[entry.name] = former.map { offer in
+                    var offer: ServiceOffer = offer
+                    (offer.state, offer.sinceUnixSeconds) = (.draining, entry.sinceUnixSeconds)
+                    return offer
+                }
+                continue
+            }
             services[entry.name] = [entry]
             summarised.insert(entry.name)
         }
