@@ -36,7 +36,11 @@ final class QueryAsker: Sendable {
         }
         let members = try query.members(in: access.roster)
         if access.node.speaksSerf, let question = query.question(for: members) {
-            try await gossip(question, answers)
+            try await gossip(
+                question,
+                answers,
+                away: members.filter { !access.roster.isPresent($0) }
+            )
         } else {
             await call(members, query, answers)
         }
@@ -44,9 +48,11 @@ final class QueryAsker: Sendable {
 
     // MARK: Serf
 
+    /// Serf expects no answer of the members that are `away`, and so would not call them silent.
     private func gossip(
         _ question: Question,
-        _ answers: some QueryAnswers
+        _ answers: some QueryAnswers,
+        away: [String]
     ) async throws(Problem) {
         let start = ContinuousClock.now
         let replies: AsyncStream<SerfReply>
@@ -55,12 +61,14 @@ final class QueryAsker: Sendable {
         case .failure(let refusal)?: throw .serf(refusal, payloadBytes: question.payload.count)
         case .success(let stream)?: replies = stream
         }
+        var missing = Set<String>(away)
         answers.begin()
         for await reply in replies {
             switch reply {
             case .answered(let member, let payload):
+                missing.remove(member)
                 answers.add(QueryAnswerBody(payload, from: member, since: start))
-            case .ended(let silent): return answers.end(silent: silent)
+            case .ended(let silent): return answers.end(silent: missing.union(silent).sorted())
             }
         }
     }
