@@ -180,6 +180,7 @@ def step_that_fails_before_pingd_refuses_until_it_is_mended(machine: Machine) ->
     for line, repair in ((f"LoadCredential=late:{late}", f"touch {late}"),
                          (f"EnvironmentFile={late}", f"touch {late}"),
                          (f"ExecStartPre=test -e {late}", f"touch {late}"),
+                         (f"ExecStartPre=sh -c \"test -e {late} || kill -9 0\"", f"touch {late}"),
                          ("SupplementaryGroups=late", "groupadd --system late")):
         change_unit(machine)
         apply(machine, ALL)

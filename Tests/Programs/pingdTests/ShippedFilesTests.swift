@@ -36,7 +36,7 @@ import Testing
         #expect(sections.count == 2)
         // systemd looks for the limit of starts in the first section only.
         #expect(sections.first?.contains("StartLimitIntervalSec=0") == true)
-        #expect(sections.last?.contains("Restart=on-abort") == true)
+        #expect(sections.last?.contains("Restart=on-watchdog") == true)
         let repeated = try #require(
             sections.last?.first { $0.hasPrefix("RestartForceExitStatus=") }
         )
