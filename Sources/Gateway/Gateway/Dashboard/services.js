@@ -66,7 +66,7 @@ const services = (() => {
     const { services: known = [], notKnown = [] } = body ?? {};
     const list = [...known, ...body === null ? [] : emptied(known)];
     const text = JSON.stringify([body === null, list, notKnown.length, traffic,
-      findings().map(finding => finding.code)]);
+      findings().map(finding => finding.code), status?.promises?.map(row => row.state)]);
     if (text === painted) return;
     painted = text;
     if (body !== null) $("services").hidden = list.length + notKnown.length === 0;

@@ -8,6 +8,12 @@ const sites = (() => {
   const certificateError = host => findings().some(finding => finding.severity === "error"
     && finding.code.startsWith("certificate-") && finding.subject === host);
 
+  /* What the verdict says of a site's gateways; the figures know only those that answer. */
+  const lacksGateway = (host, gateways) => (status?.promises ?? []).some(row =>
+    row.state !== "kept" && row.state !== "unknown" && (row.subject === "site" ? row.name === host
+      : row.subject === "redundancy" && gateways.length === 1
+        && row.seen.includes(`has only ${gateways[0]} left`)));
+
   /* The tone and the word for a site; `service` is missing if no member has an instance. */
   const stateOf = ({ site, gateways, inMaintenance, figures }, service, isComplete) => {
     if (inMaintenance.length === gateways.length) return ["left", "maintenance"];
@@ -17,7 +23,8 @@ const sites = (() => {
     if (certificateError(site.split("/")[0])) return ["dead", "no certificate"];
     if (hangs(figures.service)) return ["dead", "hanging"];
     if (figures.errors > figures.requests / 2) return ["dead", "failing"];
-    return isFailing(figures) ? ["suspect", "with errors"] : ["alive", "up"];
+    if (isFailing(figures)) return ["suspect", "with errors"];
+    return lacksGateway(site.split("/")[0], gateways) ? ["suspect", "degraded"] : ["alive", "up"];
   };
 
   const siteItem = (key, { site, service, state: [tone, word] }, traffic) => {
@@ -38,7 +45,7 @@ const sites = (() => {
     return item;
   };
 
-  /* No gateway counts the requests of a site whose gateways are dead, but a finding names it. */
+  /* No gateway counts the requests of a site whose gateways are gone, but a finding names it. */
   const unserved = traffic => findings().filter(({ code, subject }) => code === "site-down"
     && !traffic.sites.some(({ site }) => site.split("/")[0] === subject))
     .map(({ subject, summary }) => ({ name: subject, seen: summary, state: ["dead", "down"] }));
