@@ -21,13 +21,14 @@ was frozen or whose disk hung.
 
 Such a run also has reboot_for_a_minute, and retire_holders, which ends both holders of a backlog
 with leave-on-stop. It fails if a plain message that got 200 is missing, or if a job stays on a
-retired host or reaches none of the workers that poll there.
+retired host or reaches none of the workers that poll there. And freeze_shop_until_alert fails
+unless Prometheus fires an alert for one of two shops that hangs.
 
 Every run fails if a confirmed order has no row or two; if a request or job fails that the
 guarantees cover; if the doctor is well while requests fail, or is not well after the repair; if a
 node's status is well 15 s after visitors are affected or 90 s after jobs are, or warns during
-planned work; or if an alert fires before the first fault. Tests/Campaigns/README.md describes the
-judge of "all is well".
+planned work; or if an alert fires before the first fault or while all is well, or a finding lasts
+for 90 s without one. Tests/Campaigns/README.md describes the judge of "all is well".
 """
 
 from lab.campaign import ENDING, SEED, Campaign, Option

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lab.waiting import Broken
 from stack.checker import (
+    ALERT_SECONDS,
     CRASH_SECONDS,
     JOB_SECONDS,
     SILENCE_SECONDS,
@@ -337,6 +338,14 @@ def freeze_node(trial: Trial, host: Host) -> None:
 
 def freeze_shop(trial: Trial, host: Host) -> None:
     freeze(trial, host, shops(host)[0], Harm.SHOP)
+
+
+def freeze_shop_until_alert(trial: Trial, host: Host) -> None:
+    with frozen(trial, host, shops(host)[0], Harm.SHOP) as outage:
+        hold(trial, outage, f"the shop was frozen at {host.name}")
+        # The rule waits for three minutes.
+        expect("an alert", lambda: trial.look_at_alerts().firing, 180 + ALERT_SECONDS)
+        outage.repair = time.monotonic()
 
 
 def stop_database(trial: Trial, host: Host) -> None:

@@ -17,6 +17,7 @@ from stack.actions import (
     fail_reload,
     freeze_node,
     freeze_shop,
+    freeze_shop_until_alert,
     isolate,
     kill_node,
     kill_shop,
@@ -77,7 +78,7 @@ FAULTS: list[tuple[Action, list[str]]] = [
 ]
 ACTIONS = PLANNED + FAULTS
 # What a short run has no time for.
-LONG_FAULTS = ILLNESSES + DEPARTURES
+LONG_FAULTS = [*ILLNESSES, *DEPARTURES, (freeze_shop_until_alert, WEBS)]
 # Every run begins with the rest of the guide and three faults, however slow the machine is.
 OPENING: list[tuple[Action, str]] = [
     (deploy, "web1"), (rotate_keys, "web1"),

@@ -25,6 +25,8 @@ EXAMINATION_SECONDS = 3
 VISITOR_SECONDS, JOB_SECONDS = 15, 90
 # Failed requests with shorter pauses between them belong to one fault.
 FAILURE_GAP_SECONDS = 3
+# Until Prometheus knows of a change: a self-check, its list of targets, a scrape and an evaluation.
+ALERT_SECONDS = 90
 # From the last request of a job's attempt until its worker has logged the failure.
 ATTEMPT_SECONDS = 2
 
@@ -159,6 +161,13 @@ class Alert:
     host: str
 
 
+@dataclass(frozen=True)
+class AlertLook:
+    time: float
+    pending: list[Alert]
+    firing: list[Alert]
+
+
 @dataclass
 class Observations:
     requests: list[Request] = field(default_factory=list)
@@ -176,8 +185,8 @@ class Observations:
     stalls: list[tuple[float, float]] = field(default_factory=list)
     # Until when each host has run 0.5.0, whose "all is well" promises less.
     upgrades: dict[str, float] = field(default_factory=dict)
-    # When each alert was first seen to fire, and when the first action began that is not planned.
-    alerts: dict[Alert, float] = field(default_factory=dict)
+    # Prometheus's answers, and when the first action began that is not planned.
+    alerts: list[AlertLook] = field(default_factory=list)
     first_fault: float = math.inf
 
     def note(self, broken: dict[str, str], lasting: dict[str, Breach], begin: float, end: float
@@ -297,14 +306,25 @@ def lies(seen: Observations) -> list[str]:
     return list(found.values())
 
 
-def false_alerts(seen: Observations) -> Iterator[str]:
-    """Alerts look back for up to an hour, so none can be blamed on planned work after a fault."""
-    stops = Counter(outage.host for outage in seen.outages)
-    for alert, time in list(seen.alerts.items()):
-        # The guide does not ask for several restarts of a host within an hour.
-        is_true = alert.name == "PingdRestarts" and stops[alert.host] > 1
-        if time < seen.first_fault and not is_true:
-            yield f"planned work has raised {alert.name} {alert.host} at {time:.2f}"
+def false_alerts(seen: Observations) -> list[str]:
+    """The alerts and the statuses must agree, once Prometheus has had its time."""
+    found: dict[object, str] = {}
+    for look in list(seen.alerts):
+        start = look.time - ALERT_SECONDS
+        recent = [one for one in seen.statuses if start < one.begin < look.time]
+        # The hosts answer each second, so fewer statuses mean that they were away.
+        is_watched = len(recent) >= ALERT_SECONDS
+        for alert in look.firing:
+            if look.time < seen.first_fault:
+                found.setdefault(alert, f"planned work has raised {alert} at {look.time:.2f}")
+            elif is_watched and all(one.is_well for one in recent):
+                found.setdefault(alert, f"{alert} fired at {look.time:.2f}, and all was well")
+        has_watched = any(start - 10 < one.time <= start for one in seen.alerts)
+        if is_watched and has_watched and not look.pending + look.firing:
+            codes = [{text.partition(":")[0] for text in one.findings} for one in recent]
+            for code in set.intersection(*codes):
+                found.setdefault(code, f"{code} had no alert at {look.time:.2f}")
+    return list(found.values())
 
 
 def wrong_rows(requests: list[Request], items: list[str]) -> Iterator[str]:

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from stack.checker import (
     Alert,
+    AlertLook,
     Breach,
     Examination,
     Harm,
@@ -89,14 +90,18 @@ class CheckerTests(unittest.TestCase):
         seen = Observations(statuses=unknown, quiet_times=[("upgrade", 100, 110)])
         self.assertFalse(any(false_statuses(seen)))
 
-    def test_no_alert_may_fire_before_the_first_fault(self) -> None:
-        for name, at, stops, is_wrong in [
-            ("PingdDown", 99, 2, True), ("PingdDown", 101, 0, False),
-            ("PingdRestarts", 99, 1, True), ("PingdRestarts", 99, 2, False),
+    def test_alerts_and_statuses_agree(self) -> None:
+        down, hang = [Alert("PingdDown", "web1")], ["instance-failing: It fails."]
+        for first_fault, findings, pending, firing, is_wrong in [
+            (200, hang, [], down, True), (0, hang, [], down, False), (0, [], [], down, True),
+            (0, hang, down, [], False), (0, hang, [], [], True), (0, [], [], [], False),
         ]:
-            seen = Observations(outages=[OUTAGE] * stops, alerts={Alert(name, "web1"): at},
-                                first_fault=100)
-            self.assertEqual(any(false_alerts(seen)), is_wrong, (name, at, stops))
+            seen = Observations(
+                statuses=[Examination("web1", at / 2, at / 2, not findings, findings)
+                          for at in range(200)],
+                alerts=[AlertLook(5, [], []), AlertLook(100, pending, firing)],
+                first_fault=first_fault)
+            self.assertEqual(any(false_alerts(seen)), is_wrong, (findings, pending, firing))
 
     def test_an_order_has_the_rows_that_its_status_promises(self) -> None:
         for status, allowed in [(201, [1]), (502, [0, 1]), (503, [0])]:

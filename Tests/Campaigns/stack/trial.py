@@ -15,6 +15,7 @@ from stack.checker import (
     JOB_SECONDS,
     VISITOR_SECONDS,
     Alert,
+    AlertLook,
     Examination,
     Harm,
     Observations,
@@ -100,13 +101,17 @@ class Trial:
 
     def ask_prometheus(self) -> None:
         while not self.visitors.stopped.wait(5):
-            for alert in self.alerts("firing"):
-                self.seen.alerts.setdefault(alert, time.monotonic())
+            self.look_at_alerts()
 
-    def alerts(self, state: str) -> list[Alert]:
-        return [Alert(one["labels"]["alertname"], one["labels"].get("instance", ""))
-                for one in self.stack.prometheus("alerts").get("alerts", [])
-                if one["state"] == state]
+    def look_at_alerts(self) -> AlertLook:
+        answer = self.stack.prometheus("alerts").get("alerts")
+        pending, firing = ([Alert(one["labels"]["alertname"], one["labels"].get("instance", ""))
+                            for one in answer or [] if one["state"] == state]
+                           for state in ("pending", "firing"))
+        look = AlertLook(time.monotonic(), pending, firing)
+        if answer is not None:
+            self.seen.alerts.append(look)
+        return look
 
     @contextlib.contextmanager
     def outage(self, host: Host, harm: Harm) -> Iterator[Outage]:
@@ -154,9 +159,7 @@ class Trial:
     def await_alerts(self) -> None:
         """Lets each alert that planned work has begun either fire or end."""
         time.sleep(SCRAPE_SECONDS)
-        expect("pending alerts", lambda: not self.alerts("pending"), PENDING_SECONDS)
-        for alert in self.alerts("firing"):
-            self.seen.alerts.setdefault(alert, time.monotonic())
+        expect("pending alerts", lambda: not self.look_at_alerts().pending, PENDING_SECONDS)
 
     def finish(self) -> None:
         """Lets the workers do the remaining jobs, and compares the rows with the orders."""
