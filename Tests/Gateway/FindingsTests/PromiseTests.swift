@@ -90,6 +90,64 @@ import Testing
         #expect(judged(after: 120, ["pingd.end": "leave"]).verdict == .well)
     }
 
+    @Test(arguments: [
+        ["pingd.svc": "shop"], ["pingd.idle": "shop:1"], ["pingd.sites": "x"], ["expect": "2"],
+    ])
+    func `the last member that is retired is an error at once`(duty: [String: String]) {
+        var retired = member("b", .left, duty.merging(["pingd.end": "leave"]) { $1 })
+        func judged(beside other: [String: String]) -> Assessment {
+            var facts = facts([member("a", .alive, other), retired])
+            var healths: [String: ServiceFacts.Health] = other.isEmpty ? [:] : ["a": .healthy]
+            if duty["pingd.svc"] != nil { healths["b"] = .left }
+            facts.services = shop(healths)
+            if duty["pingd.sites"] != nil {
+                facts.gateways = site(
+                    other.isEmpty ? [:] : ["a": .checked([:])],
+                    stopped: retired.isUnreplaced ? ["b"] : []
+                )
+                if !retired.isUnreplaced { facts.gateways = nil }
+            }
+            return Assessment(facts)
+        }
+        #expect(judged(beside: [:]).verdict == .well)
+        retired.isUnreplaced = true
+        #expect(
+            judged(beside: [:]).findings.first?.isError == true && judged(beside: [:]).spare == []
+        )
+        #expect(judged(beside: duty).verdict == .well && judged(beside: duty).spare == ["b"])
+    }
+
+    @Test(arguments: [MemberFacts.State.alive, .left])
+    func `an old loss beside two members does not make the next restart a warning`(
+        state: MemberFacts.State
+    ) {
+        let mover = member("b", state, ["pingd.idle": "shop:1"])
+        var facts = facts([member("a"), mover, member("c")], after: 9_000)
+        facts.services = shop(["a": .healthy, "c": .healthy])
+        #expect(Assessment(facts).verdict == .well)
+        #expect(
+            Assessment(facts).findings.count { $0.advice.contains("retire shop") }
+                == (state == .alive ? 1 : 0)
+        )
+        let stopped = MemberFacts("a", at: "a:7946", .left, since: 9_000_000)
+        facts.members = .known([stopped, mover, member("c")])
+        facts.services = shop(["a": .left, "c": .healthy])
+        #expect(Assessment(facts).verdict == .unknown)
+        facts.time += 120_000
+        #expect(Assessment(facts).findings.map(\.severity) == ["warning", "warning"])
+    }
+
+    @Test func `a drain and maintenance are shown, and are well`() {
+        var facts = facts([member("a"), member("b")])
+        facts.services = shop(["a": .healthy, "b": .paused])
+        facts.gateways = site(["a": .checked(["a.test": .maintenance])])
+        let judged = Assessment(facts)
+        #expect(
+            judged.findings.map(\.code).sorted() == ["instance-drained", "site-in-maintenance"]
+        )
+        #expect(judged.verdict == .well && judged.unseen.contains { $0.contains("from outside") })
+    }
+
     @Test func `a stop counts from its announcement, and not while two members are left`() {
         let stopping = member("b", .alive, ["pingd.end": "stop"])
         var facts = facts([member("a"), stopping, member("c")], after: 600)

@@ -44,6 +44,16 @@ import Testing
         #expect(findings == (code.map { ["warning \($0)"] } ?? []))
     }
 
+    @Test(arguments: [(nil, "note"), (601, "note"), (600, "warning")] as [(Int?, String)])
+    func `a pause is a reminder, and a warning beyond maxWait`(limit: Int?, severity: String) {
+        let findings = found { queue, _ in
+            queue.oldestSeconds = 600
+            queue.settings = .init(paused: true)
+            queue.settings?.maxWait = limit.map { "\($0)s" }
+        }
+        #expect(findings == ["\(severity) queue-paused"])
+    }
+
     @Test(arguments: [0, 1])
     func `a queue with maxWait is well until a job has waited for that long`(workers: Int) {
         func judged(after seconds: Int) -> Assessment {

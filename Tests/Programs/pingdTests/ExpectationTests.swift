@@ -41,14 +41,17 @@ import Testing
             "--public-maintenance", "closed.test", "--forward", "\(TestPort.address())=db",
             "--service", "db=\(server.url)",
         ])
+        let reminder = "note site-in-maintenance closed.test"
         try eventually {
             #expect(try !status(node).ok)
-            return try findings(node) == ["error service-missing db", "error service-missing web"]
+            return try findings(node) == [
+                "error service-missing db", "error service-missing web", reminder,
+            ]
         }
         #expect(try node.ask("GET /status").body.contains("of the service db with tcp://"))
         #expect(try hasSeries(node, #"pingd_service_missing{service="web"} 1"#))
         #expect(try pingctl(node, "add", "web/one", server.url) == 0)
-        try eventually { try findings(node) == ["error service-missing db"] }
+        try eventually { try findings(node) == ["error service-missing db", reminder] }
         #expect(try hasSeries(node, #"pingd_service_missing{service="web"} 0"#))
     }
 

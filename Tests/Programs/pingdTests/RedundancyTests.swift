@@ -94,6 +94,69 @@ import Testing
         #expect(try run("wait", "--well", "--timeout", "60s", at: other).status == 0)
     }
 
+    @Test func `a retired last gateway is an error, also for later members, until it is forgotten`()
+        throws
+    {
+        let keeper = try NodeProcess(
+            "keeper",
+            ["--join", other.address, "--data-dir", Temporary.path()]
+        )
+        let only = try gateway("web1", ["--leave-on-stop"])
+        try waitUntilServed(by: "web1")
+        try eventually { try run("status", at: keeper).output.contains("is served by web1") }
+        try only.stop()
+        func expectError(at node: NodeProcess) throws {
+            try eventually("the error at \(node.name)") {
+                try run("status", "--local", at: node).output.contains(
+                    "No gateway serves a.test: web1 has left."
+                )
+            }
+        }
+        try expectError(at: keeper)
+        try expectError(at: NodeProcess("late", ["--join", other.address]))
+        let again = try keeper.restarted()
+        try expectError(at: again)
+        try eventually { try run("forget", "web1", at: other).status == 0 }
+        #expect(try run("wait", "--well", "--timeout", "60s", at: again).status == 0)
+    }
+
+    @Test(arguments: ["a reload", "a restart", "an empty disk"])
+    func `an instance that nobody has removed is missed after`(way: String) throws {
+        let application = try ScriptedServer { connection, _ in
+            guard (try? connection.request()) != nil else { return }
+            try connection.send("HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
+        }
+        let (file, folder) = (
+            try TemporaryFile("service-register: [127.0.0.1/32]"), Temporary.path()
+        )
+        var node = try NodeProcess(
+            "back",
+            ["--config", file.path, "--join", other.address, "--data-dir", folder]
+        )
+        #expect(try run("services", "add", "web/one", application.url, at: node).status == 0)
+        try eventually { try other.ask("GET /services/web").body.contains(#""healthy":2"#) }
+        try "service-register: [192.0.2.0/24]".write(
+            toFile: file.path,
+            atomically: true,
+            encoding: .utf8
+        )
+        if way == "a reload" {
+            node.program.send(signal: SIGHUP)
+        } else {
+            try node.stop()
+            try eventually { try other.ask("GET /members/back").body.contains(#""state":"left""#) }
+            if way == "an empty disk" { try FileManager.default.removeItem(atPath: folder) }
+            node = try node.restarted()
+        }
+        try eventually("the loss") {
+            try run("status", at: other).output.replacing(/\s+/, with: " ").contains(
+                "pingctl services retire web"
+            )
+        }
+        #expect(try run("services", "retire", "web", at: node).status == 0)
+        #expect(try run("wait", "--well", "--timeout", "60s", at: other).status == 0)
+    }
+
     @Test func `a site without a reachable instance is not well, also in its first seconds`() throws
     {
         let node = try NodeProcess(

@@ -118,13 +118,7 @@ final class VerdictHost {
     /// Leaves it to the node to know whether the instance has served.
     func endShop(hasCrashed: Bool) {
         for name in table.all.map(\.name) {
-            table.noteEnd(
-                of: name,
-                hasCrashed: hasCrashed,
-                hasServed: false,
-                at: MonotonicClock.now
-            )
-            table.remove(name, streamsEnd: nil)
+            table.remove(name, by: hasCrashed ? .crash(hasServed: false) : .stop(hasServed: false))
         }
         table.advance(to: MonotonicClock.now)
     }
@@ -185,7 +179,7 @@ final class VerdictHost {
 
     private func gateways(in roster: MemberSnapshot, among hosts: [VerdictHost]) -> GatewayFacts {
         let others = roster.members.map { ($0, $0.parsedTags.duties) }.compactMap { member, tags in
-            tags.isRetired || member.name == name
+            tags.isRetired && !member.isUnreplaced || member.name == name
                 ? nil : tags.sites.map { (name: member.name, tag: $0, isAlive: member.isPresent) }
         }
         for (name, tag) in lists.sources(among: others, own: list, witnesses: { roster.witnesses })

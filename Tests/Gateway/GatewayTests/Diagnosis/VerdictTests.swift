@@ -37,6 +37,8 @@ private final class VerdictCluster {
         var shop = Shop.none
         /// When a host went down that is expected back.
         var absence: (since: Int64, isDeath: Bool)?
+        /// Whether the host was retired, and has been the last one of something ever since.
+        var isUnreplaced = false
     }
 
     private static let hour: Int64 = 3_600_000
@@ -73,10 +75,16 @@ private final class VerdictCluster {
             || host.sites.contains { site in running.count { $0.sites.contains(site) } < 2 }
     }
 
+    private func isLast(_ host: VerdictHost) -> Bool {
+        truths[host.name]?.shop != Truth.Shop.none && shops == 0
+            || host.sites.contains { site in !running.contains { $0.sites.contains(site) } }
+    }
+
     var isWell: Bool {
         hosts.allSatisfy { host in
             let truth = truths[host.name] ?? Truth()
             if let absence = truth.absence { return !absence.isDeath && !isMissed(host) }
+            if truth.isUnreplaced { return false }
             return !host.isUp || truth.shop != .crashed && (truth.shop != .stopped || shops > 1)
         }
     }
@@ -141,6 +149,7 @@ private final class VerdictCluster {
         _ = host.history.declareUnheardMembersDead()
         try host.inquire(among: hosts, afterJoin: true)
         truths[host.name]?.absence = nil
+        truths[host.name]?.isUnreplaced = false
     }
 
     /// Without an ending, the node crashes.
@@ -149,6 +158,7 @@ private final class VerdictCluster {
         host.announce(ending == nil ? .dead : .left, ending: ending)
         gossip(ending == nil ? .died(host.member) : .left(host.member), of: host)
         await host.save()
+        truths[host.name]?.isUnreplaced = ending == "leave"
         if ending != "leave" { truths[host.name]?.absence = (clock.reading.wall, ending == nil) }
     }
 
@@ -158,6 +168,7 @@ private final class VerdictCluster {
             _ = node.history.remove(host.name, from: node.roster(among: hosts).snapshot)
         }
         truths[host.name]?.absence = nil
+        truths[host.name]?.isUnreplaced = false
     }
 
     private func gossip(_ event: MemberEvent, of host: VerdictHost) {
@@ -169,6 +180,7 @@ private final class VerdictCluster {
     /// Lets all grace periods end, and returns what `status` says at each node that runs.
     func rest() throws -> [Assessment] {
         clock.pass(180_000)
+        for host in hosts where !isLast(host) { truths[host.name]?.isUnreplaced = false }
         for host in hosts {
             guard let (since, isDeath) = truths[host.name]?.absence, !isMissed(host),
                 clock.reading.wall - since >= (isDeath ? 72 : 24) * Self.hour

@@ -49,6 +49,28 @@ import Testing
         }
     }
 
+    @Test(arguments: [0, 1, 40], [50, 600])
+    func `rare orders that all fail are trouble in between, until one succeeds`(
+        pages: Int,
+        gap: Int
+    ) {
+        var (tally, order) = (RequestTally(), bad)
+        order.isChange = true
+        for second in 0...4 * gap {
+            for _ in 0..<pages { _ = tally.add(good, at: at(second)) }
+            if second % gap == 0 { _ = tally.add(order, at: at(second)) }
+            if (tally.watch.failingTime(at: at(second)) != nil) != (second >= gap) {
+                Issue.record("at \(second) s")
+                return
+            }
+        }
+        #expect(tally.watch.failingTime(at: at(6 * gap)) == nil)
+        order = good
+        order.isChange = true
+        _ = tally.add(order, at: at(5 * gap))
+        #expect(tally.watch.failingTime(at: at(5 * gap)) == nil)
+    }
+
     @Test func `the statistics are those of the last minute`() {
         var tally = RequestTally()
         for step in 0..<1_200 { _ = tally.add(step < 50 ? bad : good, at: at(step / 10)) }
