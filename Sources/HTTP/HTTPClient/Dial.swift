@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import Glibc
 import Reactor
 import TLS
 
@@ -43,14 +44,21 @@ final class Dial: ReadinessHandler, DeadlineHandler {
 
     func ready(_ readiness: Readiness) {
         guard socket != nil else { return }
+        let hasFailed: Bool = readiness.contains(.hangUp) && tls == nil
+        let error: Errno? = hasFailed ? socket?.pendingError() : nil
+        let failure: UpstreamError = .unreachable(
+            error?.description ?? "the connection was not made"
+        )
+        // A refusal is an answer of the upstream's system; "no route" is the lack of one.
+        if hasFailed, isPaced, error?.code != ECONNREFUSED {
+            pool.share(failure, at: address)
+            return fail(failure)
+        }
         if exchange(&isPaced, with: false) {
             setTimer(to: pool.shared.settings.connectTime)
             pool.noteAnswer(after: pool.loop.now - start)
         }
-        guard !readiness.contains(.hangUp) || tls != nil else {
-            let words: String? = socket?.pendingError()?.description
-            return fail(.unreachable(words ?? "the connection was not made"))
-        }
+        guard !hasFailed else { return fail(failure) }
         guard isSecured(), let socket = takeSocket() else { return }
         pool.end(self, on: socket, tls)
     }

@@ -113,17 +113,16 @@ final class UpstreamPool {
     }
 
     /// Connects to the next address, or fails the request; returns `false` if it has to wait.
-    private func connect(_ waiter: WaitingRequest, after last: UpstreamError? = nil) -> Bool {
+    private func connect(_ waiter: WaitingRequest) -> Bool {
         let addresses = shared.addresses
         let isCheck = waiter.purpose != .proxy
         guard !addresses.isEmpty else {
             lookUp()
             return false
         }
-        var last: UpstreamError? = last
         for address in addresses where !waiter.tried.contains(address) {
             if !isCheck, pace.unanswered > 0, timeLeft(for: waiter) <= .zero {
-                last = giveUp(address, for: waiter, .connectTimeout)
+                giveUp(address, for: waiter, .connectTimeout)
                 continue
             }
             guard isCheck || !isBacklogFull && !pace.isFull,
@@ -138,12 +137,12 @@ final class UpstreamPool {
                     pauseForBacklog()
                     return false
                 }
-                last = giveUp(address, for: waiter, .unreachable(error.description))
+                giveUp(address, for: waiter, .unreachable(error.description))
             }
         }
         // The name may have new addresses.
         lookUp()
-        fail(waiter, last ?? .unreachable("it has no address"))
+        fail(waiter, waiter.failure ?? .unreachable("it has no address"))
         return true
     }
 
@@ -189,11 +188,18 @@ final class UpstreamPool {
         _ address: SocketAddress,
         for waiter: WaitingRequest,
         _ error: UpstreamError
-    ) -> UpstreamError {
+    ) {
         shared.count { $0.connectFailures += 1 }
         waiter.tried.append(address)
         waiter.dialsSince = loop.now
-        return error
+        waiter.failure = error
+    }
+
+    /// Lets the queue learn from a dial that found no route, which would take each of it seconds.
+    func share(_ error: UpstreamError, at address: SocketAddress) {
+        for waiter in waiting where !waiter.tried.contains(address) {
+            giveUp(address, for: waiter, error)
+        }
     }
 
     /// Connects again when the upstream has had time to accept earlier connections.
@@ -238,8 +244,8 @@ final class UpstreamPool {
             error ?? (timeLeft(for: waiter) > .zero ? nil : .connectTimeout)
         shared.release()
         if failure == nil, let connection = takeIdle() { return waiter.move(to: connection) }
-        let last: UpstreamError? = failure.map { giveUp(dial.address, for: waiter, $0) }
-        if !connect(waiter, after: last) { waitAhead(waiter) }
+        if let failure { giveUp(dial.address, for: waiter, failure) }
+        if !connect(waiter) { waitAhead(waiter) }
     }
 
     /// Uses `connection` for the next request, or keeps it.

@@ -16,6 +16,8 @@ final class WaitingRequest: Transport {
     var dial: Dial?
     /// The addresses that have not accepted a connection for it.
     var tried: [SocketAddress] = []
+    /// Why the last of them has not.
+    var failure: UpstreamError?
     /// Whether the request has got a connection, has failed, or was cancelled.
     var isOver: Bool = false
     /// Whether the listener has this object as its transport.
