@@ -121,6 +121,9 @@ final class SharedUpstream: Sendable {
         }
     }
 
+    /// Whether one more connection could be made.
+    var hasRoom: Bool { state.withLock { $0.statistics.open < settings.connections } }
+
     /// Notes that a reserved connection has closed, or was not made.
     func release() {
         state.withLock { state in

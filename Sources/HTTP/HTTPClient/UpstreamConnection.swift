@@ -32,8 +32,9 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     private let machine: ClientConnection
     private var current = Current()
     private let tls: TLSStream?
-    /// Whether the connection has received a complete response.
-    private var hasServed = false
+    private let start: Instant
+    /// When the connection has last received a complete response.
+    private var servedAt: Instant?
     private(set) var login: ConnectionLogin = .absent
     /// The events that the loop watches the socket for; `nil` if it is not registered.
     private var watched: Interest?
@@ -59,6 +60,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         self.tls = tls
         self.purpose = purpose
         self.upstream = upstream
+        start = upstream.loop.now
         if purpose == .proxy { window = NarrowWindow(of: self.socket) }
         machine = ClientConnection(limits: upstream.shared.settings.limits, at: upstream.loop.now)
     }
@@ -147,10 +149,10 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
 
     private func complete(_ trailers: HeaderFields) {
         let listener: (any UpstreamListener)? = current.listener
-        hasServed = true
+        let wasReused: Bool = exchange(&servedAt, with: now) != nil
         if machine.isIdle, purpose == .proxy, login != .over {
             current = Current()
-            upstream.release(self)
+            upstream.release(self, wasReused: wasReused)
         } else {
             cancel()
         }
@@ -302,7 +304,9 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         switch demand.ending {
         case .none: break
         case .sending: shutDown()
-        case .both: return close()
+        case .both:
+            if let servedAt { upstream.noteClose(ofConnectionFrom: start, servedAt: servedAt) }
+            return close()
         }
         watch(demand)
         if !isClosed, let deadline = machine.nextDeadline { arm(deadline) }
@@ -335,9 +339,11 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     private func fail(after failure: ClientFailure) {
         // What is no status line may be the surplus of the previous response.
         let isStray: Bool = failure == .malformed(.statusLine)
-        let isStale: Bool = hasServed && (isStray || failure == .closed && !machine.hasReceived)
+        let isStale: Bool =
+            servedAt != nil && (isStray || failure == .closed && !machine.hasReceived)
         // A retry must not meet another connection that the upstream has given up.
         if isStale { upstream.closeIdle() }
+        if isStale, let servedAt { upstream.noteClose(ofConnectionFrom: start, servedAt: servedAt) }
         guard isStale, current.mayRetry, let request = current.request,
             let listener = current.listener
         else {

@@ -19,6 +19,9 @@ final class UpstreamPool {
     private var connections: [ObjectIdentifier: UpstreamConnection] = [:]
     private var dials: [ObjectIdentifier: Dial] = [:]
     private var pace = DialPace()
+    private var trust = KeepAliveTrust()
+    /// The connection that is left open while none is used again.
+    private var trial: UpstreamConnection?
     private var idle: [UpstreamConnection] = []
     /// Idle connections that wait for the next step of a login, by its owner.
     private var logins: [String: UpstreamConnection] = [:]
@@ -100,7 +103,7 @@ final class UpstreamPool {
     // MARK: Connections
 
     private func takeIdle() -> UpstreamConnection? {
-        guard let connection = idle.popLast() else { return nil }
+        guard trust.reuses, let connection = idle.popLast() else { return nil }
         shared.idle.subtract(1, ordering: .relaxed)
         return connection
     }
@@ -249,9 +252,12 @@ final class UpstreamPool {
     }
 
     /// Uses `connection` for the next request, or keeps it.
-    func release(_ connection: UpstreamConnection) {
+    func release(_ connection: UpstreamConnection, wasReused: Bool) {
+        if wasReused { trust.noteReuse() }
         if let owner = connection.login.owner {
             logins.updateValue(connection, forKey: owner)?.close()
+        } else if !trust.reuses {
+            tryOut(connection)
         } else if shared.isWantedElsewhere(than: loop.remote, whichWaits: !waiting.isEmpty) {
             connection.close()
         } else if waiting.isEmpty {
@@ -262,16 +268,38 @@ final class UpstreamPool {
         }
     }
 
+    private func tryOut(_ connection: UpstreamConnection) {
+        // Under a limit of connections, a request may need its place.
+        guard trial == nil, shared.hasRoom else { return connection.close() }
+        trial = connection
+        loop.schedule(at: loop.now + KeepAliveTrust.earlyTime) { [weak self] in
+            guard let self, trial === connection else { return }
+            trust.notePassedTrial()
+            connection.close()
+        }
+    }
+
+    /// Notes that the upstream has closed a connection that had served, without announcing that.
+    func noteClose(ofConnectionFrom start: Instant, servedAt: Instant) {
+        guard loop.now - servedAt < KeepAliveTrust.earlyTime else { return }
+        trust.noteEarlyClose(ofConnectionFrom: start, at: loop.now)
+        if !trust.reuses { loop.atEndOfTurn { self.closeUnused() } }
+    }
+
     /// Closes the connections that no login needs, so that another loop can make one.
     func closeUnused() { for connection in idle { connection.close() } }
 
-    func closeIdle() { for connection in idle + logins.values { connection.close() } }
+    func closeIdle() {
+        for connection in idle + logins.values { connection.close() }
+        trial?.close()
+    }
 
     func closed(_ connection: UpstreamConnection, wasBusy: Bool) {
         if !wasBusy, let index = idle.firstIndex(where: { $0 === connection }) {
             idle.remove(at: index)
             shared.idle.subtract(1, ordering: .relaxed)
         }
+        if trial === connection { trial = nil }
         if let owner = connection.login.owner, logins[owner] === connection { logins[owner] = nil }
         connections[ObjectIdentifier(connection)] = nil
         shared.release()
