@@ -11,6 +11,17 @@ import Testing
 
 /// Settings as people bring them from other programs.
 @Suite(.scoped) struct TypedSettingsTests {
+    @Test func `the page marks the settings that a reload applies`() throws {
+        let page = try String(
+            contentsOf: Repository.file("docs/operate/settings.md"),
+            encoding: .utf8
+        )
+        for setting in Setting.all {
+            let row = page.split(separator: "\n").first { $0.hasPrefix("| `\(setting.name)` |") }
+            #expect(row?.contains("●") == setting.reloads, "\(setting.name)")
+        }
+    }
+
     @Test(arguments: [
         ("keep-dead", "3d", "72h"), ("keep-left", "1h30m", "90m"), ("profile", "WAN", "wan"),
         ("inbox-bytes", "1MiB", "1048576"), ("http-max-body", "2MB", "2000000"),

@@ -29,7 +29,7 @@ enum PublicSettingGroup: SettingGroup {
                 "Redirect a host to another, with the same path and query: "
                     + "www.example.com=example.com; repeatable."
             ),
-        Setting(SiteRuleText.setting, \.published.rules, rules).reloadable
+        Setting("site", \.published.rules, rules).reloadable
             .help(
                 "A rule for a published host, or a path of it: "
                     + "\"example.com/git timeout=10m\"; repeatable. The keys are allow, buffer, "
