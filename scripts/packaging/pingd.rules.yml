@@ -381,7 +381,7 @@ groups:
 
       - alert: PingdFindsWarning
         expr: >-
-          job:pingd_trouble{severity="warning", code!="service-down"}
+          job:pingd_trouble{severity="warning", code!~"service-down|service-missing"}
           unless on (job, code, member, subject) ALERTS{alertname!~"PingdFinds.*"}
         for: 3m
         annotations: *finding

@@ -96,7 +96,9 @@ extension RealPrograms {
                     }
                 }
             }
-            #expect(try firing(after: [(12, scrape)], by: "job") == jobs.sorted())
+            let fired = try firing(after: [(12, scrape)], by: "job")
+            let differences = Array(fired.difference(from: jobs.sorted()))
+            #expect(differences == [])
         }
 
         private func wait(at node: NodeProcess, for text: String) throws {
