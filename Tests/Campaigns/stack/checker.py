@@ -167,6 +167,10 @@ class AlertLook:
     pending: list[Alert]
     firing: list[Alert]
 
+    @property
+    def is_quiet(self) -> bool:
+        return not self.pending and not self.firing
+
 
 @dataclass
 class Observations:
@@ -320,7 +324,7 @@ def false_alerts(seen: Observations) -> list[str]:
             elif is_watched and all(one.is_well for one in recent):
                 found.setdefault(alert, f"{alert} fired at {look.time:.2f}, and all was well")
         has_watched = any(start - 10 < one.time <= start for one in seen.alerts)
-        if is_watched and has_watched and not look.pending + look.firing:
+        if is_watched and has_watched and look.is_quiet:
             codes = [{text.partition(":")[0] for text in one.findings} for one in recent]
             for code in set.intersection(*codes):
                 found.setdefault(code, f"{code} had no alert at {look.time:.2f}")
