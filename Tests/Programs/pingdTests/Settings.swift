@@ -74,18 +74,3 @@ enum Settings {
 
     struct NotARun: Error {}
 }
-
-/// A file with a text, gone when the test ends.
-final class TemporaryFile {
-    let path = Temporary.path()
-
-    init(_ text: String) throws {
-        try text.write(toFile: path, atomically: true, encoding: .utf8)
-    }
-
-    init(_ bytes: [UInt8]) throws { try Data(bytes).write(to: URL(filePath: path)) }
-
-    func setMode(_ mode: Int) throws {
-        try FileManager.default.setAttributes([.posixPermissions: mode], ofItemAtPath: path)
-    }
-}

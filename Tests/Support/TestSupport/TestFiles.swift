@@ -51,3 +51,18 @@ package enum Temporary {
         return folder
     }
 }
+
+/// A file with a text, gone when the test ends.
+package final class TemporaryFile {
+    package let path: String = Temporary.path()
+
+    package init(_ text: String) throws {
+        try text.write(toFile: path, atomically: true, encoding: .utf8)
+    }
+
+    package init(_ bytes: [UInt8]) throws { try Data(bytes).write(to: URL(filePath: path)) }
+
+    package func setMode(_ mode: Int) throws {
+        try FileManager.default.setAttributes([.posixPermissions: mode], ofItemAtPath: path)
+    }
+}
