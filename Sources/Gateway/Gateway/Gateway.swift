@@ -181,7 +181,10 @@ package final class Gateway: Sendable {
         for listener in listeners { listener.update(settings, core.node?.traffic) }
     }
 
-    package func note(isReloaded: Bool) { core.node?.note(isReloaded: isReloaded) }
+    /// `lacksGuard` says whether a refused file has a new guard of a site; `nil` for no news.
+    package func note(isReloaded: Bool, lacksGuard: Bool? = nil) {
+        core.node?.note(isReloaded: isReloaded, lacksGuard: lacksGuard)
+    }
 
     /// Runs `work` between the changes that clients and members make to the keyring.
     package func betweenKeyChanges<Value: Sendable>(

@@ -41,6 +41,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case serviceDown = "service-down"
     case serviceMissing = "service-missing"
     case sitesDiffer = "sites-differ"
+    case serviceUnguarded = "service-unguarded"
     case serviceCrashing = "service-crashing"
     case serviceHanging = "service-hanging"
     case instanceFailing = "instance-failing"
@@ -205,7 +206,7 @@ extension FindingCode {
             .site
         case .serviceDown, .serviceMissing, .serviceCrashing, .serviceHanging, .instanceFailing,
             .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing,
-            .newAddressFailing, .recordRefused:
+            .newAddressFailing, .recordRefused, .serviceUnguarded:
             .service
         case .queueWithoutWorker, .queueBehind, .queueFilling, .jobsFailing, .jobsDead,
             .jobsOnOneDisk, .holderAway, .holderSick, .jobsDamaged, .noHolder, .queuePaused:
@@ -259,7 +260,7 @@ extension FindingCode {
         case .instanceFailing: Row(.warning, from: [.inside, .outside])
         case .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing: Row(.warning)
         case .serviceMissing: Row(.error)
-        case .serviceCrashing, .serviceHanging, .sitesDiffer: Row(.warning)
+        case .serviceCrashing, .serviceHanging, .sitesDiffer, .serviceUnguarded: Row(.warning)
         case .checkRedirected, .instanceDrained, .siteInMaintenance, .queuePaused: Row(.note)
         case .newAddressFailing: Row(.warning)
         case .recordRefused: Row(.warning)

@@ -58,6 +58,8 @@ package struct NodeFacts: Sendable {
     /// Whether members have fallen silent lately, which worsens the health score as well.
     package var hasSilentMembers: Bool = false
     package var hasReloadFailed: Bool = false
+    /// Whether the settings that were not loaded have a guard of a site that is not in force.
+    package var lacksGuard: Bool = false
     /// Whether the disk for the bodies of slow visitors hangs.
     package var isBufferHanging: Bool = false
     /// The gateways that publish a service of this node, and that its rules refuse; by service.

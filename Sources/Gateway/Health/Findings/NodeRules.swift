@@ -69,8 +69,12 @@ enum NodeRules {
         return [
             FindingBody(
                 .reloadFailed,
+                as: node.lacksGuard ? .error : nil,
                 of: node.name,
-                "\(node.name) could not load a setting or certificate; its next start may fail.",
+                "\(node.name) could not load "
+                    + (node.lacksGuard
+                        ? "its settings, and serves a site without their new guard."
+                        : "a setting or certificate; its next start may fail."),
                 advice:
                     "On \(node.name), correct the setting or file that its log names, and reload "
                     + "it again."

@@ -11,8 +11,8 @@ package struct SiteFacts: Sendable {
             /// The other gateway's sticky service.
             case service(String)
             case stickiness(String)
-            /// The keys of the setting `site` that differ.
-            case policy([String])
+            /// The keys of the setting `site` that differ, and whether one keeps visitors out.
+            case policy([String], isGuard: Bool)
         }
 
         fileprivate let site: String
@@ -27,6 +27,8 @@ package struct SiteFacts: Sendable {
     }
 
     package var differences: [Difference] = []
+    /// This node's services that a gateway shows only after a login, and any member may reach.
+    package var unguarded: [String] = []
     /// The gateways that have not told their sites.
     package var silent: [String] = []
     /// The members of releases without stickiness, if this gateway has sticky sites.
@@ -47,6 +49,21 @@ package struct SiteFacts: Sendable {
     }
 
     func findings(at name: String) -> [FindingBody] {
+        differences(at: name)
+            + unguarded.map { service in
+                FindingBody(
+                    .serviceUnguarded,
+                    of: name,
+                    about: service,
+                    "Visitors of the service \(service) must log in, but any member can reach it "
+                        + "at \(name) by the API's proxy, and name any user.",
+                    advice: "On \(name), let service-allow admit only the gateways, and reload. "
+                        + "Protect the gateways' own API with tokens."
+                )
+            }
+    }
+
+    private func differences(at name: String) -> [FindingBody] {
         differences.map { difference in
             let lost = "Visitors of \(difference.site) change their instance"
             let other: String = difference.member
@@ -65,7 +82,7 @@ package struct SiteFacts: Sendable {
                         "\(lost): \(other) keeps them by \(kind), and \(name) does not.",
                         "service-sticky"
                     )
-                case .policy(let keys):
+                case .policy(let keys, _):
                     (
                         "\([name, other].sorted().inWords) differ in \(keys.inWords) for "
                             + "\(difference.site).",
@@ -75,8 +92,10 @@ package struct SiteFacts: Sendable {
             // Both gateways find a difference of rules, which must be one finding.
             let member: String =
                 if case .policy = difference.kind { min(name, other) } else { name }
+            let isGuard: Bool = if case .policy(_, true) = difference.kind { true } else { false }
             return FindingBody(
                 .sitesDiffer,
+                as: isGuard ? .error : nil,
                 of: member,
                 about: difference.site,
                 summary,

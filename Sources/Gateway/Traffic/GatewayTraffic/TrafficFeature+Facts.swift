@@ -52,7 +52,8 @@ extension TrafficFeature {
     package func ownSites() async
         -> (sites: SiteFacts, gateways: GatewayFacts, refused: [String: [String]])
     {
-        let (sites, found) = await gateways.ownFacts()
+        var (sites, found) = await gateways.ownFacts()
+        sites.unguarded = services.open(among: found.guarded)
         return (sites, found, services.refused(among: found.publishers))
     }
 

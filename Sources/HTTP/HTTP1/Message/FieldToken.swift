@@ -53,6 +53,8 @@ package enum FieldToken: UInt8, BitwiseCopyable, CaseIterable, Sendable {
     case forwardedPrefix
     case forwardedProto
     case requestID
+    case realIP
+    case pingdPrefix
 
     var name: StaticString {
         switch self {
@@ -102,6 +104,8 @@ package enum FieldToken: UInt8, BitwiseCopyable, CaseIterable, Sendable {
         case .forwardedPrefix: "X-Forwarded-Prefix"
         case .forwardedProto: "X-Forwarded-Proto"
         case .requestID: "X-Request-Id"
+        case .realIP: "X-Real-IP"
+        case .pingdPrefix: "Pingd-Prefix"
         }
     }
 

@@ -62,6 +62,37 @@ extension HeaderFields {
         return kept
     }
 
+    /// Leaves out each spelling of these names, which are in the form of `canonical`.
+    package mutating func remove(spellingsOf names: Set<[UInt8]>) {
+        if !names.isEmpty { removeEntries { names.contains($0.folded($1)) } }
+    }
+
+    /// The fields with these names, byte for byte.
+    package func only(_ names: [String]) -> HeaderFields {
+        let wanted = Set<[UInt8]>(names.map { $0.utf8.map(ASCII.lowercased) })
+        var kept = HeaderFields()
+        for entry in entries where wanted.contains(storage[entry.name].map(ASCII.lowercased)) {
+            kept.append(
+                name: storage.span.extracting(entry.name),
+                value: storage.span.extracting(entry.value)
+            )
+        }
+        return kept
+    }
+
+    /// The form that a name shares with its aliases.
+    package static func canonical(_ name: String) -> [UInt8] { name.utf8.map(FieldName.folded) }
+
+    /// Whether a proxy can give a request this field without changing its framing or its path.
+    package static func isSettable(_ name: String) -> Bool {
+        let fixed: FieldCategories =
+            .framing | .hopByHop | .ofConnection | .answered | .ofNodes | .ofPaths | .forged
+            | .invalid | .trailerList
+        let bytes = [UInt8](name.utf8)
+        return !FieldName(bytes.span).roles.meets(fixed)
+            && !["x-forwarded-prefix", "cdn-loop"].map(canonical).contains(canonical(name))
+    }
+
     fileprivate mutating func removeAliasesOfPresentNames() {
         let present = Set<[UInt8]>(entries.filter { !$0.roles.meets(.alias) }.map(folded))
         removeEntries { $1.roles.meets(.alias) && present.contains($0.folded($1)) }

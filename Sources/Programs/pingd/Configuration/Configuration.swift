@@ -35,6 +35,9 @@ struct Configuration: Sendable {
     var tags: [UInt8] = []
     /// The key of `--key`.
     var key: [UInt8]?
+    var guards = SiteGuards()
+    /// The file of settings, unless a flag or a variable gives the rules of sites.
+    var fileOfSites: String?
     /// The keys of `--keyring`, the primary first.
     var keyring: [[UInt8]] = []
     var pingPong = PingPongSettings(interval: nil, answers: true, transcript: { _ in })

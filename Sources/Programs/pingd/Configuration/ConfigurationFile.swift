@@ -71,7 +71,7 @@ struct ConfigurationFile {
         )
     }
 
-    private static func text(_ path: String) throws(StartFailure) -> String {
+    static func text(_ path: String) throws(StartFailure) -> String {
         let bytes: [UInt8]
         do {
             bytes = SavedText.utf8(try InputFile.read(path, limitBytes: limitBytes))

@@ -134,10 +134,14 @@ struct ConfigurationSource: Sendable {
         let path = file ?? (variable.isEmpty ? nil : variable)
         if let path, !path.isWhole { throw StartFailure(.notUTF8, at: .flag("config")) }
         let file = try path.map { path throws(StartFailure) in try ConfigurationFile(path: path) }
-        return try Configuration(
-            GivenSettings(flags: flags, environment: environment, file: file),
-            hostName: hostName,
-            sockets: sockets
-        )
+        let given = GivenSettings(flags: flags, environment: environment, file: file)
+        var configuration = try Configuration(given, hostName: hostName, sockets: sockets)
+        let sites: GivenSettings.Entry? = given[SiteRuleText.setting]
+        configuration.guards = SiteGuards(sites?.texts ?? [])
+        switch sites?.origin {
+        case .flag, .variable: break
+        default: configuration.fileOfSites = path
+        }
+        return configuration
     }
 }

@@ -21,7 +21,8 @@ enum PublicSettingGroup: SettingGroup {
         Setting("publish", \.published.publications, .list("host=service", publications)).reloadable
             .help(
                 "Lead a host, or a path of it, to a service: example.com=web, "
-                    + "example.com/api=api or *.example.com=web; repeatable."
+                    + "example.com/api=api, *.example.com=web, or *=web for all other hosts; "
+                    + "repeatable."
             ),
         Setting("public-redirect", \.published.redirects, .list("host=host", SiteOptions.redirects))
             .reloadable
@@ -32,8 +33,9 @@ enum PublicSettingGroup: SettingGroup {
         Setting("site", \.published.rules, rules).reloadable
             .help(
                 "A rule for a published host, or a path of it: "
-                    + "\"example.com/git timeout=10m\"; repeatable. The keys are allow, buffer, "
-                    + "compress, header, max-body, password-file and timeout."
+                    + "\"example.com/git timeout=10m\"; repeatable. The keys are allow, auth, "
+                    + "auth-headers, buffer, compress, header, max-body, password-file, redirect, "
+                    + "request-header, respond, strip-prefix and timeout."
             ),
         Setting("public-page", \.published.pages, .list("status=path", SiteOptions.pages))
             .reloadable

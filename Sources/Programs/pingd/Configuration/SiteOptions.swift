@@ -26,7 +26,11 @@ enum SiteOptions {
     }
 
     static func hosts(_ texts: [String]) throws(SettingError) -> Set<String> {
-        Set(try PlainText.items(texts).map(host))
+        Set(
+            try PlainText.items(texts).map { text throws(SettingError) in
+                text == Publication.anyHost ? text : try host(text)
+            }
+        )
     }
 
     /// Reads texts like `503=busy.html` and `example.com/maintenance=soon.html`, and their files.
@@ -81,7 +85,7 @@ enum SiteOptions {
     }
 
     private static func host(_ text: String) throws(SettingError) -> String {
-        guard let host = Publication.host(text) else {
+        guard let host = Publication.host(text), host != Publication.anyHost else {
             throw SettingError(
                 "\(text.quoted) is not a host",
                 nextStep: "write it like example.com, in ASCII and without http://, port and path"
@@ -90,7 +94,7 @@ enum SiteOptions {
         return host
     }
 
-    private static func page(at path: String) throws(SettingError) -> ErrorPages.Page {
+    static func page(at path: String) throws(SettingError) -> ErrorPages.Page {
         let bytes: [UInt8] = try text(at: path, limitBytes: ErrorPages.Page.limit, of: "page")
         guard !bytes.isEmpty else {
             throw SettingError(

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayTraffic
-import HTTP1
 import MemberAddresses
 import Terminal
 import TextForms
@@ -13,28 +12,22 @@ enum SiteRuleText {
     static let setting: String = "site"
 
     private static let example: String = "\"example.com max-body=100MB\""
-    /// Bytes of all headers of one rule.
-    private static let headerBytes: Int = 16 << 10
+    /// The keys that a place may have several times.
+    private static let listKeys: [String] = ["allow", "auth-headers", "header", "request-header"]
     private static let passwordFileBytes: Int = 1 << 20
 
     static func rules(_ texts: [String], _ configuration: Configuration) throws(SettingError)
         -> [SitePlace: SiteRule]
     {
         var rules: [SitePlace: SiteRule] = [:]
-        var given: Set<[String]> = []
+        var given: [(place: SitePlace, key: String)] = []
+        var seen: Set<[String]> = []
         var files: [String: PasswordFile] = [:]
         for (index, text) in texts.enumerated() {
             do throws(SettingError) {
                 let (place, key, value) = try parts(of: text)
-                guard configuration.published.serves(place) else {
-                    throw SettingError(
-                        "\(place.text.quoted) matches nothing that is published",
-                        nextStep: "use a host of --publish, or remove it"
-                    )
-                }
-                guard
-                    given.insert([place.text, key]).inserted || ["allow", "header"].contains(key)
-                else {
+                given.append((place, key))
+                guard seen.insert([place.text, key]).inserted || listKeys.contains(key) else {
                     throw SettingError("\(place.text) has \(key) twice", nextStep: "remove one")
                 }
                 try set(
@@ -48,7 +41,29 @@ enum SiteRuleText {
                 throw error.about(item: index)
             }
         }
+        var settings: PublicSettings = configuration.published
+        settings.rules = rules
+        try check(settings, given)
         return rules
+    }
+
+    /// Judges the rules together; `given` tells which text has each key.
+    private static func check(
+        _ settings: PublicSettings,
+        _ given: [(place: SitePlace, key: String)]
+    ) throws(SettingError) {
+        let check = SiteRuleCheck(settings)
+        if let index = given.firstIndex(where: { !check.serves($0.place) }) {
+            throw SettingError(
+                "\(given[index].place.text.quoted) matches nothing that is published",
+                nextStep: "use a host of --publish, or remove it"
+            ).about(item: index)
+        }
+        guard let fault = check.fault else { return }
+        let index: Int? =
+            given.firstIndex { $0 == (fault.place, fault.key) }
+            ?? given.firstIndex { $0.key == fault.key }
+        throw SettingError(fault.problem, nextStep: fault.remedy).about(item: index ?? 0)
     }
 
     private static func parts(of text: String) throws(SettingError) -> (
@@ -93,7 +108,21 @@ enum SiteRuleText {
         case "compress": rule.compresses = try SettingKind<Bool>.on.read([value], configuration)
         case "allow":
             rule.allowed = (rule.allowed ?? []) + (try value.parts(separatedBy: ",").map(network))
-        case "header": try add(header: value, to: &rule)
+        case "header": try SiteHeaderText.add(value, to: &rule.headers)
+        case "request-header": try SiteHeaderText.add(value, toRequest: &rule.requestHeaders)
+        case "auth-headers":
+            rule.loginHeaders = (rule.loginHeaders ?? []) + (try SiteHeaderText.names(in: value))
+        case "strip-prefix":
+            rule.stripsPrefix = try SettingKind<Bool>.on.read([value], configuration)
+        case "auth": rule.login = .some(try loginServer(value))
+        case "redirect", "respond":
+            guard rule.answer == nil else {
+                throw SettingError(
+                    "redirect and respond exclude each other",
+                    nextStep: "remove one"
+                )
+            }
+            rule.answer = .some(value == "off" ? nil : try answer(key, value))
         case "password-file" where value == "off": rule.passwords = .some(nil)
         case "password-file":
             if files[value] == nil { files[value] = try passwords(at: value) }
@@ -110,6 +139,36 @@ enum SiteRuleText {
         }
     }
 
+    private static func loginServer(_ text: String) throws(SettingError) -> LoginServer? {
+        guard text != "off" else { return nil }
+        guard let server = LoginServer(text) else {
+            throw SettingError(
+                "\(text.quoted) is not a service with a path",
+                nextStep: "write it like login/verify, where login is the name of a service; or off"
+            )
+        }
+        return server
+    }
+
+    private static func answer(_ key: String, _ text: String) throws(SettingError) -> SiteAnswer {
+        guard key == "respond" else {
+            if let redirect = SiteAnswer(redirectTo: text) { return redirect }
+            throw SettingError(
+                "\(text.quoted) is neither a path nor a URL",
+                nextStep:
+                    "write it like /dav/ or https://example.com/dav/, in ASCII and without spaces"
+            )
+        }
+        guard let code = Int(text) else { return .page(try SiteOptions.page(at: text)) }
+        guard (200..<300).contains(code) || (400..<600).contains(code) else {
+            throw SettingError(
+                "\(code) is no status that respond can give",
+                nextStep: "use 200 to 299, or 400 to 599; for 3xx, use redirect"
+            )
+        }
+        return .status(UInt16(code))
+    }
+
     /// Reads a network, or a single address.
     static func network(_ text: String) throws(SettingError) -> NetworkPrefix {
         let single: String = text.trimmed + (text.contains(":") ? "/128" : "/32")
@@ -120,67 +179,6 @@ enum SiteRuleText {
             )
         }
         return network
-    }
-
-    private static func add(header text: String, to rule: inout SiteRule) throws(SettingError) {
-        let pair: [String] = text.parts(separatedBy: ":", atMost: 2).map(\.trimmed)
-        let isName: Bool = pair[0].allSatisfy {
-            $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
-        }
-        guard !pair[0].hasPrefix("-") else {
-            throw SettingError(
-                "\(text.quoted) removes no header",
-                nextStep: "write \(isName ? pair[0].dropFirst() : "NAME"): \"\""
-            )
-        }
-        guard pair.count == 2, isName, !pair[0].isEmpty, !text.hasPrefix(pair[0] + "::"),
-            pair[1].utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F })
-        else {
-            throw SettingError(
-                "\(text.quoted) is not a header",
-                nextStep: pair.count == 2
-                    ? "write one line like X-Frame-Options: DENY"
-                    : #"write it like Cache-Control: "private, no-store", or with "" to remove one"#
-            )
-        }
-        if let key = furtherKey(in: pair[1]) {
-            throw SettingError(
-                "\(key) would be a part of the header \(pair[0])",
-                nextStep: "give each key in a rule of its own"
-            )
-        }
-        // No shell or YAML has read the quotation marks within a flag.
-        let header = SiteRule.Header(pair[0], pair[1] == "\"\"" ? "" : pair[1])
-        guard !header.isReserved else {
-            throw SettingError(
-                "the header \(header.name) is part of how pingd sends a response",
-                nextStep: "remove it"
-            )
-        }
-        guard !rule.headers.contains(where: { $0.name.lowercased() == header.name.lowercased() })
-        else {
-            throw SettingError(
-                "the header \(header.name) is given twice",
-                nextStep: "join the values with a comma"
-            )
-        }
-        rule.headers.append(header)
-        guard
-            rule.headers.reduce(0, { $0 + $1.name.utf8.count + $1.value.utf8.count }) <= headerBytes
-        else {
-            throw SettingError(
-                "the headers exceed \(headerBytes >> 10) KiB",
-                nextStep: "use shorter ones"
-            )
-        }
-    }
-
-    /// A key that follows a header's value; the value's own parameters follow a comma or semicolon.
-    private static func furtherKey(in value: String) -> String? {
-        let words: [String] = value.parts(separatedBy: " ")
-        return zip(words, words.dropFirst()).lazy
-            .filter { !$0.0.hasSuffix(",") && !$0.0.hasSuffix(";") && $0.1.contains("=") }
-            .map { $0.1.part(before: "=") }.first(where: SiteRule.keys.contains)
     }
 
     static func passwords(at path: String) throws(SettingError) -> PasswordFile {

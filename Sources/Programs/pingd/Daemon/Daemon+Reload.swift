@@ -18,7 +18,8 @@ extension Daemon {
 
     /// Reads all settings again, and posts the result.
     func readSettings() {
-        Self.reader.async { [read, post, keyringStore, accessLog] in
+        Self.reader.async {
+            [read, post, keyringStore, accessLog, path = configuration.fileOfSites] in
             let saves: Int = keyringStore.saves
             // A rotation of the log must work even if a setting is wrong.
             accessLog.reopen()
@@ -28,9 +29,9 @@ extension Daemon {
                 file = try AccessLogFile.open(next.accessLog)
                 return next
             }
-            post(
-                .settingsRead(SettingsReading(result: result, keyringSaves: saves, accessLog: file))
-            )
+            var reading = SettingsReading(result: result, keyringSaves: saves, accessLog: file)
+            reading.guards = (try? result.get().guards) ?? SiteGuards(inFileAt: path)
+            post(.settingsRead(reading))
         }
     }
 
@@ -58,6 +59,7 @@ extension Daemon {
             logger.error("nothing was reloaded", metadata: ["reason": "\(error.sentence)"])
             return false
         }
+        current.guards = next.guards
         accessLog.use(reading.accessLog, logger: logger)
         // The log and the service manager must not report a lockout before it has taken effect.
         await gateway.turned()
@@ -233,4 +235,6 @@ struct SettingsReading: Sendable {
     let keyringSaves: Int
     /// The access log that the settings name.
     var accessLog: AccessLogFile?
+    /// What the settings ask for, also if they are wrong.
+    var guards = SiteGuards()
 }

@@ -264,7 +264,8 @@ struct Daemon: Sendable {
             case .settingsRead(let reading):
                 let isReloaded: Bool = await reload(&current, reading, node, gateway)
                 record.note(isReloaded: isReloaded)
-                gateway.note(isReloaded: isReloaded)
+                let lacksGuard: Bool = !isReloaded && reading.guards.exceed(current.guards)
+                gateway.note(isReloaded: isReloaded, lacksGuard: lacksGuard)
                 finishReload(&reloads, isReloaded: isReloaded, status: status(of: node))
             case .passwordsRead(let reading):
                 guard

@@ -36,6 +36,11 @@ package struct GatewayFacts: Sendable {
 
     package static let anyHost: String = "*"
 
+    /// The key of a site in a `Report`; that of the site `*` must differ from `anyHost`.
+    package static func key(of host: String) -> String { host == anyHost ? "*." : host }
+
+    /// The services that a gateway shows only after a login.
+    package var guarded: Set<String> = []
     /// By host or wildcard.
     package var sites: [String: Site] = [:]
     /// The gateways whose sites are not known.
@@ -75,7 +80,8 @@ package struct GatewayFacts: Sendable {
         var closed: [String: [String]] = [:]
         for case (let gateway, .checked(let faults)) in reports {
             for (host, fault) in faults where fault == .maintenance {
-                closed[host, default: []].append(gateway)
+                closed[host == Self.key(of: Self.anyHost) ? Self.anyHost : host, default: []]
+                    .append(gateway)
             }
         }
         return firstFindings(of: closed.sorted { $0.key < $1.key }) { host, gateways in
@@ -152,7 +158,7 @@ package struct GatewayFacts: Sendable {
         guard !asked.isEmpty else { return (.fails, "No gateway serves \(host).") }
         let faults: [(gateway: String, fault: Fault)] = asked.compactMap { gateway in
             guard case .checked(let faults) = reports[gateway] else { return nil }
-            return (faults[host] ?? faults[Self.anyHost]).map { (gateway, $0) }
+            return (faults[Self.key(of: host)] ?? faults[Self.anyHost]).map { (gateway, $0) }
         }
         // Maintenance at every gateway is what the operator wants visitors to see.
         let checked: Int = asked.count { reports[$0] != .unable }

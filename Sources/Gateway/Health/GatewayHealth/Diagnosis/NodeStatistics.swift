@@ -44,6 +44,7 @@ extension NodeFacts {
         sinceForming = growth.sinceForming?.facts
         waitingMessages = gauges[.messagesWaiting]
         hasReloadFailed = gauges[.reloadFailed] > 0
+        lacksGuard = gauges[.guardRefused] > 0
         storage = journal?.facts
         storage?.isFull = gauges[.inboxFull] > 0
         storage?.isOutdated = gauges[.journalOutdated] > 0

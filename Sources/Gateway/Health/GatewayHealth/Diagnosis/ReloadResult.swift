@@ -5,27 +5,36 @@ import Synchronization
 
 /// Whether the node's files are not what it runs with, as after a failed reload.
 package final class ReloadResult: Sendable {
-    private static let metrics: [Metric<Bool>] = [
+    private static let metrics: [Metric<ReloadResult>] = [
         .gauge(
             "reload_failed",
             "1 if a setting or certificate was not loaded.",
             named: .reloadFailed
         ) {
-            $0 ? 1 : 0
-        }
+            $0.hasFailed.load(ordering: .relaxed) ? 1 : 0
+        },
+        .gauge(
+            "reload_refused_guard",
+            "1 if that setting has a new guard of a site.",
+            named: .guardRefused
+        ) {
+            $0.lacksGuard.load(ordering: .relaxed) ? 1 : 0
+        },
     ]
 
     private let hasFailed = Atomic<Bool>(false)
+    private let lacksGuard = Atomic<Bool>(false)
 
     package init() {}
 
     package func note(isReloaded: Bool) { hasFailed.store(!isReloaded, ordering: .relaxed) }
 
-    package var readings: Readings {
-        Readings(Self.metrics, of: hasFailed.load(ordering: .relaxed))
-    }
+    package func note(lacksGuard: Bool) { self.lacksGuard.store(lacksGuard, ordering: .relaxed) }
+
+    package var readings: Readings { Readings(Self.metrics, of: self) }
 }
 
 extension CountName {
     static let reloadFailed: Self = "reload-failed"
+    static let guardRefused: Self = "reload-refused-guard"
 }

@@ -74,7 +74,11 @@ struct WebTarget: Sendable {
 
 extension PublicSettings {
     /// The published and the redirected hosts.
-    package var hosts: Set<String> { Set(publications.map(\.host)).union(redirects.keys) }
+    package var hosts: Set<String> {
+        Set(publications.map(\.host)).union(redirects.keys).union(answeredHosts).subtracting([
+            Publication.anyHost
+        ])
+    }
 
     /// The hosts whose certificates are ordered, because no file has them.
     package var orderedHosts: Set<String> {

@@ -311,6 +311,12 @@ final class LocalServices: NodeFeature {
         return access?.refused(among: callers, at: table, roster) ?? [:]
     }
 
+    func open(among services: Set<String>) -> [String] {
+        guard !services.isEmpty else { return [] }
+        let (access, table) = state.withLock { ($0.access, $0.table) }
+        return access?.open(among: services, at: table) ?? []
+    }
+
     private func absence(of service: ServiceName) -> ProxyRefusal {
         ProxyRefusal(
             service == .upstream ? .noUpstream : .unreachable,

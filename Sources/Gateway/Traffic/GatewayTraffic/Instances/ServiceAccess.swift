@@ -76,6 +76,17 @@ struct ServiceAccess: Equatable, Sendable {
         return refused.mapValues { $0.sorted() }
     }
 
+    /// Those of the services that have an HTTP instance here, which any member may reach.
+    func open(among services: Set<String>, at table: InstanceTable) -> [String] {
+        let open: [LocalInstance] = table.all.filter { instance in
+            let bound = instance.applications.allSatisfy { inherited[ObjectIdentifier($0)] != nil }
+            return services.contains(instance.name.service.text)
+                && instance.serving.definition.speaksHTTP
+                && rules[instance.name.service] == nil && !bound
+        }
+        return Set(open.map(\.name.service.text)).sorted()
+    }
+
     /// The rules without an instance, and the HTTP services without a rule, if there are both.
     ///
     /// With registrations the start cannot know whether such a rule is mistyped.

@@ -54,7 +54,7 @@ struct Ingress: ~Copyable {
         key: Affinity?,
         of proxy: RequestProxy
     ) {
-        let method: HTTPMethod = request.method
+        let method: HTTPMethod = head.method
         ticket = proxy.openRequests.add(method, from: .listener(request.listener))
         let kind: AttemptHistory.Method =
             switch method {
@@ -237,7 +237,8 @@ struct Ingress: ~Copyable {
 
     /// Keeps those of the client's trailers that may follow its head, and returns them.
     mutating func keep(trailers sent: HeaderFields) -> HeaderFields {
-        let trailers: HeaderFields = sent.trailers(after: request.fields)
+        var trailers: HeaderFields = sent.trailers(after: request.fields)
+        if !trailers.isEmpty, let site { trailers.remove(spellingsOf: site.withheld) }
         keptBody()?.trailers = trailers
         return trailers
     }

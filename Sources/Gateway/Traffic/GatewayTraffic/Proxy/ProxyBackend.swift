@@ -134,6 +134,12 @@ final class ProxyBackend: Sendable {
             let granted: Duration = min(timeout, ProxySettings.longestTimeout)
             request.add(.pingdTimeout, "\(granted.nanoseconds / 1_000_000)")
         }
+        // Between nodes, `X-Forwarded-Prefix` would stand for a request to `/proxy`.
+        if isPublic, sent.fields.contains(.pingdPrefix) {
+            request.changeFields {
+                $0.append(.forwardedPrefix, like: .pingdPrefix, of: sent.fields)
+            }
+        }
         if sent.fields.logsInConnection {
             request.add(.pingdLogin, Self.owner(ofLogin: sent.fields, at: caller))
         }

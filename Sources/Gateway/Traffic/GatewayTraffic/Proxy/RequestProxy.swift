@@ -110,6 +110,24 @@ final class RequestProxy: Sendable {
         return .attach(timeout: timeout(of: site), listener)
     }
 
+    /// Makes the exchange of a request of this node's own, which it makes because of `request`.
+    func exchange(_ head: Head, for request: Request, at view: SiteView, to route: ServiceRoute)
+        -> any ClientListener
+    {
+        var outcome = RequestOutcome(service: route.series)
+        outcome.isLogged = false
+        let ingress = Ingress(
+            request,
+            as: head,
+            .site(view),
+            outcome,
+            to: .service(route),
+            key: nil,
+            of: self
+        )
+        return open(head, ingress, held: 0, in: .ofThisLoop)
+    }
+
     /// Collects an upload before its exchange begins.
     private func hold(
         _ head: Head,

@@ -39,7 +39,7 @@ package struct HostRedirect: Equatable, Sendable {
         }
         // The visitor's port leads to this node, and says nothing about a host elsewhere.
         let isHere: Bool =
-            settings.publishedName(of: host) != nil || settings.redirect(of: host) != nil
+            settings.servingName(of: host) ?? Publication.anyHost != Publication.anyHost
         let port: String? = isHere ? HostPort(authority: request.fields[.host] ?? "").port : nil
         let authority: String = host + (port.map { ":" + $0 } ?? "")
         return .redirect(request, to: (isSecure ? "https://" : "http://") + authority)
@@ -75,11 +75,12 @@ extension Response {
     /// A permanent redirect to the same path and query at another origin.
     static func redirect(_ request: Request, to origin: String) -> Response {
         let query: String = request.rawQuery.map { "?" + $0 } ?? ""
+        return redirect(request, toLocation: origin + request.path + query)
+    }
+
+    static func redirect(_ request: Request, toLocation location: String) -> Response {
         // All clients know 301, but only 308 keeps another method and its body.
         let reads: Bool = request.method == .get || request.method == .head
-        return Response(
-            HTTPStatus(reads ? 301 : 308),
-            fields: ["Location": origin + request.path + query]
-        )
+        return Response(HTTPStatus(reads ? 301 : 308), fields: ["Location": location])
     }
 }

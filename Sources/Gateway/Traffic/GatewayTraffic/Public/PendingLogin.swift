@@ -5,13 +5,15 @@ import HTTP1
 import HTTPServer
 import Reactor
 
-/// Holds a request while its password is checked, and then passes the client's calls on.
-final class PendingLogin: ClientListener {
-    /// Begins the check, as `PasswordGate.check` does.
-    typealias Check = (@escaping @Sendable (PasswordGate.Verdict) -> Void) -> PasswordGate.Verdict?
+/// Holds a request while its password or login is checked, then passes the client's calls on.
+final class PendingLogin<Verdict: Sendable>: ClientListener {
+    /// Begins the check, and returns its verdict or gives it to the function later.
+    typealias Check = (EventLoop, @escaping @Sendable (Verdict) -> Void) -> Verdict?
 
     private let check: Check
-    private let proceed: (PasswordGate.Verdict) -> StreamedReply
+    /// The verdict when the request's time is over.
+    private let overdue: Verdict
+    private let proceed: (Verdict) -> StreamedReply
     /// `nil` once the check is over.
     private var waiting: (client: any Client, address: LoopAddress)?
     private var next: (any ClientListener)?
@@ -24,10 +26,12 @@ final class PendingLogin: ClientListener {
 
     init(
         holding ticket: consuming OpenRequests.Ticket,
+        overdue: Verdict,
         check: @escaping Check,
-        then proceed: @escaping (PasswordGate.Verdict) -> StreamedReply
+        then proceed: @escaping (Verdict) -> StreamedReply
     ) {
         self.ticket = consume ticket
+        self.overdue = overdue
         self.check = check
         self.proceed = proceed
     }
@@ -38,7 +42,9 @@ final class PendingLogin: ClientListener {
     func begin(with client: any Client) {
         let address: LoopAddress = client.loop.admit(self)
         waiting = (client, address)
-        let verdict = check { verdict in address.post { ($0 as? PendingLogin)?.conclude(verdict) } }
+        let verdict = check(client.loop) { verdict in
+            address.post { ($0 as? PendingLogin)?.conclude(verdict) }
+        }
         if let verdict { conclude(verdict) }
     }
 
@@ -54,7 +60,7 @@ final class PendingLogin: ClientListener {
         if let next { next.clientEnded(trailers: trailers) } else { self.trailers = trailers }
     }
 
-    func clientIsOverdue() { if let next { next.clientIsOverdue() } else { conclude(.busy) } }
+    func clientIsOverdue() { if let next { next.clientIsOverdue() } else { conclude(overdue) } }
 
     func clientLeft(_ departure: ClientDeparture) {
         guard let (client, address) = waiting else { return next?.clientLeft(departure) ?? () }
@@ -65,7 +71,7 @@ final class PendingLogin: ClientListener {
         client.loop.dismiss(address)
     }
 
-    private func conclude(_ verdict: PasswordGate.Verdict) {
+    private func conclude(_ verdict: Verdict) {
         guard let (client, address) = waiting.take() else { return }
         defer {
             client.loop.dismiss(address)

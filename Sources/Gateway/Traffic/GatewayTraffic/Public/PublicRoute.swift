@@ -21,8 +21,19 @@ final class PublicRoute: Sendable {
         let list: SiteList
         /// For the visitors of hosts that are not served.
         let strangers: SiteView
+        /// For the questions to login servers.
+        let asking: (plain: SiteView, secure: SiteView)
+        /// The sites before the last reload, by which open requests were admitted.
+        let former: SiteTable?
 
-        init(_ settings: PublicSettings, _ proxy: RequestProxy) {
+        init(_ settings: PublicSettings, _ proxy: RequestProxy, after former: SiteTable? = nil) {
+            self.former = former
+            var rule = SiteRule()
+            rule.buffers = false
+            asking = (
+                SiteView(settings, isSecure: false, SitePolicy([rule])),
+                SiteView(settings, isSecure: true, SitePolicy([rule]))
+            )
             self.settings = settings
             sites = SiteTable(
                 settings,
@@ -110,7 +121,7 @@ final class PublicRoute: Sendable {
             if let identity = settings.identity {
                 for server in sources.servers { server.replaceIdentity(with: identity) }
             }
-            let next = Rules(settings, proxy)
+            let next = Rules(settings, proxy, after: rules.withLock { $0 }.sites)
             rules.withLock { $0 = next }
         }
     }
@@ -159,6 +170,14 @@ final class PublicRoute: Sendable {
             let route = site.route(to: head.path),
             route.key != nil || site.isRedirected, head.path.hasPrefix("/")
         else { return ChallengeFiles.isChallenge(head.path) }
+        let former: SitePolicy? = rules.former?.site(of: head.fields)?.site.route(to: head.path)?
+            .policy
+        // No login server has admitted a request from before its rule.
+        guard route.policy.answer == nil,
+            route.policy.login == nil || route.policy.login == former?.login
+        else {
+            return false
+        }
         let visitor = head.client.flatMap {
             rules.settings.proxies.address(of: $0, head.fields)
         }
@@ -190,7 +209,7 @@ final class PublicRoute: Sendable {
         guard let route = found else { return reply(.bare(.badRequest), error: "bad-request") }
         let upgrade: SecureRedirect? = isChallenge ? nil : redirect
         let namesPath: Bool = !request.head.hasPath("*")
-        guard route.service != nil, namesPath else {
+        guard route.service != nil || route.policy.answer != nil, namesPath else {
             guard site.isRedirected, namesPath, let target = rules.settings.redirect(of: host)
             else { return reply(.bare(.notFound), error: "not-found") }
             return reply(
@@ -205,7 +224,7 @@ final class PublicRoute: Sendable {
         // A password is not asked for in clear text while its site waits for a certificate.
         if let upgrade, !view.isSecure,
             site.requiresTLS ?? rules.settings.requiresTLS(host)
-                || route.policy.passwords != nil && rules.settings.isOrdered(host)
+                || route.policy.asksForLogin && rules.settings.isOrdered(host)
         {
             return reply(upgrade.response(to: request, at: host))
         }
@@ -231,7 +250,7 @@ final class PublicRoute: Sendable {
         }
         func proceed(_ verdict: PasswordGate.Verdict) -> StreamedReply {
             guard let (response, error) = verdict.refusal(in: route.realm) else {
-                return pass(request, client, route, view)
+                return ask(about: request, client, route, view)
             }
             return answer(request, view, response, error: error)
         }
@@ -242,21 +261,59 @@ final class PublicRoute: Sendable {
         }
         let login = PendingLogin(
             holding: proxy.openRequests.add(request.method, from: .listener(request.listener)),
+            overdue: .busy,
             check: { [passwords] in
-                passwords.check(request.fields, of: source, in: file, later: $0)
+                passwords.check(request.fields, of: source, in: file, later: $1)
             },
             then: proceed
         )
         return .attach(timeout: proxy.timeout(of: view), login)
     }
 
-    /// Passes the request to the route's service, unless its body is too large.
+    /// Passes the request on if the policy's login server admits it; nothing of its body is read.
+    private func ask(
+        about request: Request,
+        _ client: RemoteClient,
+        _ route: SiteRoute,
+        _ view: SiteView
+    ) -> StreamedReply {
+        guard let server = route.policy.login, let service = route.login else {
+            return pass(request, client, route, view)
+        }
+        let views = rules.withLock { $0 }.asking
+        let asking: SiteView = view.isSecure ? views.secure : views.plain
+        let login = PendingLogin<LoginQuestion.Verdict>(
+            holding: proxy.openRequests.add(request.method, from: .listener(request.listener)),
+            overdue: .unknown,
+            check: { [proxy] loop, later in
+                let head: Head = asking.question(about: request, to: server, in: view)
+                LoginQuestion(on: loop, conclusion: later)
+                    .ask(through: proxy.exchange(head, for: request, at: asking, to: service))
+                return nil
+            },
+            then: { [self] verdict in
+                switch verdict {
+                case .admitted(let fields):
+                    pass(request, client, route, SiteView(view, admittedWith: fields))
+                case .refused(let response): answer(request, view, response, error: "unauthorized")
+                case .unknown:
+                    answer(request, view, view.unavailable(for: request), error: "auth-failed")
+                }
+            }
+        )
+        return .attach(timeout: max(proxy.timeout(of: view), proxy.timeout(of: nil)), login)
+    }
+
+    /// Passes the request to the route's service, unless a rule answers it.
     private func pass(
         _ request: Request,
         _ client: RemoteClient,
         _ route: SiteRoute,
         _ view: SiteView
     ) -> StreamedReply {
+        if let fixed = route.policy.fixedResponse(to: request) {
+            return answer(request, view, fixed, error: nil)
+        }
         if case .bytes(let count) = request.length, count > route.policy.maxBody {
             return answer(
                 request,
@@ -286,7 +343,7 @@ final class PublicRoute: Sendable {
         outcome.status = Int(response.status.code)
         outcome.words.error = error
         monitor.note(outcome, of: .request(request, at: view))
-        return .now(view.policy.applied(to: response))
+        return .now(view.applied(to: response))
     }
 
     /// Answers for any host, so that a site can have its certificate before it is published.

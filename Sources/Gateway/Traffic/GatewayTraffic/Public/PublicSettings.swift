@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayRequests
-import MemberAddresses
-import Reactor
 package import ServiceRouting
 package import TLS
-package import Wire
+import TextForms
 
 /// What the public listeners serve, and to how many.
 package struct PublicSettings: Sendable {
@@ -82,9 +80,34 @@ package struct PublicSettings: Sendable {
 
     /// The host or the wildcard under which `host` is published.
     package func publishedName(of host: String) -> String? {
-        [host, Publication.wildcard(of: host)].first { name in
-            publications.contains { $0.host == name }
+        servingName(of: host).flatMap { redirects[$0] == nil ? $0 : nil }
+    }
+
+    /// The host, its wildcard or `*`: the first of them that is published or redirected.
+    func servingName(of host: String) -> String? {
+        Publication.names(for: host).first { name in
+            redirects[name] != nil || publications.contains { $0.host == name }
         }
+    }
+
+    /// The entry of `publish` with the longest prefix of the path.
+    func publication(of host: String, _ path: String) -> Publication? {
+        let name: String? = servingName(of: host)
+        return
+            publications
+            .filter { $0.host == name && ($0.prefix.isEmpty || ProxyPath.isBelow(path, $0.prefix)) }
+            .max { $0.prefix.utf8.count < $1.prefix.utf8.count }
+    }
+
+    /// The hosts that have no entry of their own, but a `redirect` or a `respond`.
+    var answeredHosts: Set<String> {
+        Set(rules.filter { $1.answer?.map { _ in true } == true }.keys.map(\.host))
+            .filter { servingName(of: $0) ?? Publication.anyHost == Publication.anyHost }
+    }
+
+    /// The services that the rules of sites ask, each with its rule's place.
+    var logins: [(place: SitePlace, service: ServiceName)] {
+        rules.compactMap { place, rule in (rule.login ?? nil).map { (place, $0.service) } }
     }
 
     /// Wider than the API's limits: visitors have large cookies and bad connections.
@@ -98,19 +121,5 @@ package struct PublicSettings: Sendable {
         limits.bodyProgressTimeout = .seconds(60)
         limits.writeTimeout = .seconds(60)
         return limits
-    }
-}
-
-/// The clients that may say who their own client is.
-package struct TrustedProxies: Equatable, Sendable {
-    package var networks: [NetworkPrefix] = []
-    /// Whether all clients of a unix socket are among them.
-    package var includesUnix: Bool = false
-
-    package init() {}
-
-    func contains(_ address: SocketAddress) -> Bool {
-        if case .unix = address { return includesUnix }
-        return networks.contains { $0.contains(Endpoint(address).address) }
     }
 }

@@ -26,12 +26,15 @@ struct SiteCheck: Sendable {
         var faults: [String: GatewayFacts.Fault] = [:]
         let catalog: ServiceCatalog = access.roster.servicesSoFar
         let routes: [String: LaneRoute] = access.node.routes.all
-        for site in settings.publications {
-            let instances = catalog[site.service]?.candidates.all ?? []
-            if settings.isInMaintenance(site.host) {
-                faults[site.host] = .maintenance
+        let needs: [(host: String, service: ServiceName)] =
+            settings.publications.map { ($0.host, $0.service) }
+            + settings.logins.map { (settings.servingName(of: $0.host) ?? $0.host, $1) }
+        for (host, service) in needs {
+            let instances = catalog[service]?.candidates.all ?? []
+            if settings.isInMaintenance(host) {
+                faults[GatewayFacts.key(of: host)] = .maintenance
             } else if instances.allSatisfy({ routes[$0.key.member] == .unreachable }) {
-                faults[site.host] = .noInstance
+                faults[GatewayFacts.key(of: host)] = .noInstance
             }
         }
         guard settings.listeners.contains(where: \.isSecure) else { return faults }

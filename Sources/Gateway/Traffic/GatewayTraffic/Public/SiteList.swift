@@ -18,12 +18,25 @@ struct SiteList: Sendable {
     private var policies: [String: [String: [String: String]]] = [:]
     /// The names with a certificate; `nil` without TLS, which a balancer in front may have.
     private var certified: Set<String>?
+    /// The services behind `auth`.
+    private(set) var guarded: Set<String> = []
+    /// The login servers of each host or wildcard.
+    private var logins: [String: Set<String>] = [:]
     private(set) var isSticky: Bool = false
     /// The digest of `text`; `nil` without sites.
     private(set) var tag: String?
 
     init(_ settings: PublicSettings) {
         for host in settings.redirects.keys { routes[host] = [:] }
+        for host in settings.answeredHosts where settings.servingName(of: host) == nil {
+            routes[host] = [:]
+        }
+        guarded = Set(settings.identities.keys.map(\.text))
+        for (place, service) in settings.logins {
+            logins[settings.servingName(of: place.host) ?? place.host, default: []].insert(
+                service.text
+            )
+        }
         for site in settings.publications {
             let stickiness: Stickiness? = settings.stickiness[site.service]
             routes[site.host, default: [:]][site.prefix] =
@@ -32,9 +45,9 @@ struct SiteList: Sendable {
         }
         let served = Set(routes.keys).union(settings.rules.keys.map(\.host))
         for place in settings.rules.keys {
-            for host in served where place.covers(host: host) {
+            for host in served where place.covers(host: host, in: settings) {
                 policies[host, default: [:]][place.prefix] =
-                    SitePolicy.of(host, place.prefix, among: settings.rules).digests
+                    SitePolicy.of(host, place.prefix, in: settings).digests
             }
         }
         if settings.identity != nil || settings.acme != nil {
@@ -70,6 +83,8 @@ struct SiteList: Sendable {
                 policies[host, default: [:]][String(words[1].dropFirst(host.count))] =
                     Dictionary(pairs.filter { SiteRule.keys.contains($0.0) }) { $1 }
             case ("redirect", 2...): routes[words[1]] = [:]
+            case ("guarded", _): guarded = Set(words.dropFirst())
+            case ("login", 3...): logins[words[1]] = Set(words.dropFirst(2))
             case ("tls", _): names = Set(words.dropFirst())
             default: continue
             }
@@ -80,7 +95,11 @@ struct SiteList: Sendable {
 
     var isEmpty: Bool { routes.isEmpty }
     /// The services of each host or wildcard.
-    var services: [String: [String]] { routes.mapValues { $0.values.map(\.service) } }
+    var services: [String: [String]] {
+        routes.reduce(into: [:]) {
+            $0[$1.key] = $1.value.values.map(\.service) + (logins[$1.key] ?? [])
+        }
+    }
 
     var text: String {
         var lines: [String] = routes.flatMap { host, routes in
@@ -94,6 +113,10 @@ struct SiteList: Sendable {
                 (["policy", host + $0] + $1.map { "\($0)=\($1)" }.sorted()).joined(separator: " ")
             }
         }
+        lines += logins.map { (["login", $0] + $1.sorted()).joined(separator: " ") }
+        if !guarded.isEmpty {
+            lines.append((["guarded"] + guarded.sorted()).joined(separator: " "))
+        }
         if let certified { lines.append((["tls"] + certified.sorted()).joined(separator: " ")) }
         return lines.sorted().map { $0 + "\n" }.joined()
     }
@@ -106,7 +129,9 @@ struct SiteList: Sendable {
         ).union(other.policies.keys)
         for host in hosts.sorted() {
             guard let own = routes(of: host), let theirs = other.routes(of: host) else { continue }
-            if other.hasCertificate(for: host) == true, hasCertificate(for: host) == false {
+            if host != Publication.anyHost, other.hasCertificate(for: host) == true,
+                hasCertificate(for: host) == false
+            {
                 found.append(SiteFacts.Difference(host, member, .certificate))
             }
             found += policyDifferences(at: host, from: other, of: member)
@@ -123,9 +148,12 @@ struct SiteList: Sendable {
     private func policyDifferences(at host: String, from other: SiteList, of member: String)
         -> [SiteFacts.Difference]
     {
-        guard policies[host] != nil || other.policies[host] != nil else { return [] }
-        let own = policies[host] ?? policies[Publication.wildcard(of: host)] ?? [:]
-        let theirs = other.policies[host] ?? other.policies[Publication.wildcard(of: host)] ?? [:]
+        // A host that one gateway leaves to `*` may be guarded by that rule alone.
+        guard
+            policies[host] != nil || other.policies[host] != nil
+                || isLeftToAnyHost(host) != other.isLeftToAnyHost(host)
+        else { return [] }
+        let (own, theirs) = (policies(of: host), other.policies(of: host))
         var reported: Set<String> = []
         return Set(own.keys).union(theirs.keys).sorted().compactMap { path in
             let one: [String: String] = Self.route(to: path, among: own) ?? [:]
@@ -133,7 +161,9 @@ struct SiteList: Sendable {
             let keys: [String] = SiteRule.keys.filter {
                 one[$0] != two[$0] && reported.insert($0).inserted
             }
-            return keys.isEmpty ? nil : SiteFacts.Difference(host + path, member, .policy(keys))
+            let isGuard: Bool = keys.contains(where: SiteRule.guardKeys.contains)
+            return keys.isEmpty
+                ? nil : SiteFacts.Difference(host + path, member, .policy(keys, isGuard: isGuard))
         }
     }
 
@@ -158,7 +188,18 @@ struct SiteList: Sendable {
     }
 
     private func routes(of host: String) -> [String: Route]? {
-        routes[host] ?? routes[Publication.wildcard(of: host)]
+        Publication.names(for: host).lazy.compactMap { routes[$0] }.first
+    }
+
+    private func isLeftToAnyHost(_ host: String) -> Bool {
+        Publication.names(for: host).first { routes[$0] != nil } == Publication.anyHost
+    }
+
+    private func policies(of host: String) -> [String: [String: String]] {
+        let names: [String] = Publication.names(for: host).filter {
+            $0 != Publication.anyHost || isLeftToAnyHost(host)
+        }
+        return names.lazy.compactMap { policies[$0] }.first ?? [:]
     }
 
     private func hasCertificate(for host: String) -> Bool? {

@@ -31,7 +31,12 @@ package struct SiteRule: Equatable, Sendable {
     }
 
     package static let keys: [String] = [
-        "allow", "buffer", "compress", "header", "max-body", "password-file", "timeout",
+        "allow", "auth", "auth-headers", "buffer", "compress", "header", "max-body",
+        "password-file", "redirect", "request-header", "respond", "strip-prefix", "timeout",
+    ]
+    /// The keys that can keep a visitor out.
+    package static let guardKeys: [String] = [
+        "allow", "auth", "auth-headers", "password-file", "respond",
     ]
 
     package var maxBody: Int?
@@ -44,6 +49,12 @@ package struct SiteRule: Equatable, Sendable {
     /// Where `passwords` come from.
     package var passwordPath: String?
     package var allowed: [NetworkPrefix]?
+    package var requestHeaders: [Header] = []
+    package var stripsPrefix: Bool?
+    /// `.some(nil)` opens a prefix, as it does for `answer`.
+    package var login: LoginServer??
+    package var loginHeaders: [String]?
+    package var answer: SiteAnswer??
 
     package init() {}
 }
@@ -69,9 +80,13 @@ package struct SitePlace: Hashable, Sendable {
 
     package var text: String { host + prefix }
 
-    func covers(host other: String) -> Bool {
-        host == other || host == Publication.wildcard(of: other)
+    /// A rule of `*` holds only for the hosts that `*` serves.
+    func covers(host other: String, in settings: PublicSettings) -> Bool {
+        guard host != Publication.anyHost else { return settings.servingName(of: other) == host }
+        return host == other || host == Publication.wildcard(of: other)
     }
+
+    func covers(path: String) -> Bool { prefix.isEmpty || ProxyPath.isBelow(path, prefix) }
 }
 
 /// All that the setting `site` says about the requests below one prefix.
@@ -84,13 +99,28 @@ final class SitePolicy: Sendable {
     let buffers: Bool
     let compresses: Bool
     let passwords: PasswordFile?
+    let login: LoginServer?
+    /// The fields of the login server's response that the application gets.
+    let loginHeaders: [String]
+    let answer: SiteAnswer?
+    let requestHeaders: [SiteRule.Header]
+    /// The prefix that the application does not get.
+    let strippedPrefix: String?
     private let allowed: [NetworkPrefix]?
     private let headers: [SiteRule.Header]
     /// The same without HSTS, which only TLS may carry (RFC 6797 §7.2); `nil` if it has none.
     private let inClearText: SitePolicy?
 
     /// For each key and each header, the last of the rules wins.
-    init(_ rules: [SiteRule]) {
+    init(_ rules: [SiteRule], stripping strippedPrefix: String? = nil) {
+        self.strippedPrefix = strippedPrefix
+        login = rules.compactMap(\.login).last ?? nil
+        loginHeaders = rules.compactMap(\.loginHeaders).last ?? []
+        answer = rules.compactMap(\.answer).last ?? nil
+        requestHeaders = Dictionary(
+            rules.flatMap(\.requestHeaders).map { (HeaderFields.canonical($0.name), $0) }
+        ) { $1 }
+        .values.sorted { $0.name < $1.name }
         maxBody = rules.compactMap(\.maxBody).last ?? .max
         timeout = rules.compactMap(\.timeout).last
         buffers = rules.compactMap(\.buffers).last ?? true
@@ -102,29 +132,49 @@ final class SitePolicy: Sendable {
         var removal = SiteRule()
         removal.headers = [SiteRule.Header("strict-transport-security", "")]
         let hasHSTS: Bool = byName[removal.headers[0].name]?.value.isEmpty == false
-        inClearText = hasHSTS ? SitePolicy(rules + [removal]) : nil
+        inClearText = hasHSTS ? SitePolicy(rules + [removal], stripping: strippedPrefix) : nil
     }
 
     func over(isSecure: Bool) -> SitePolicy { isSecure ? self : inClearText ?? self }
 
     /// The policy of a path: longer prefixes win, and then a host over its wildcard.
-    static func of(_ host: String, _ path: String, among rules: [SitePlace: SiteRule]) -> SitePolicy
-    {
+    ///
+    /// An answer gives way to a longer prefix that is published.
+    static func of(_ host: String, _ path: String, in settings: PublicSettings) -> SitePolicy {
         func rank(_ place: SitePlace) -> (Int, Int) {
             (place.prefix.utf8.count, place.host == host ? 1 : 0)
         }
-        let fitting = rules.filter {
-            $0.key.covers(host: host)
-                && ($0.key.prefix.isEmpty || ProxyPath.isBelow(path, $0.key.prefix))
-        }
+        let fitting = settings.rules
+            .filter { $0.key.covers(path: path) && $0.key.covers(host: host, in: settings) }
+            .sorted { rank($0.key) < rank($1.key) }
         guard !fitting.isEmpty else { return standard }
-        return SitePolicy(fitting.sorted { rank($0.key) < rank($1.key) }.map(\.value))
+        let published: String = settings.publication(of: host, path)?.prefix ?? ""
+        let strips: Bool? = fitting.filter { $0.key.prefix == published }.compactMap(
+            \.value.stripsPrefix
+        ).last
+        let rules: [SiteRule] = fitting.map { place, rule in
+            var rule: SiteRule = rule
+            if place.prefix.utf8.count < published.utf8.count { rule.answer = nil }
+            return rule
+        }
+        return SitePolicy(rules, stripping: strips == true ? published : nil)
     }
 
-    var isGuarded: Bool { passwords != nil || allowed != nil }
+    var isGuarded: Bool { passwords != nil || allowed != nil || login != nil || isHidden }
+    private var isHidden: Bool { answer?.isRefusal == true }
+    /// Whether a visitor proves who it is, which should not happen in clear text.
+    var asksForLogin: Bool { passwords != nil || login != nil }
 
     func hasSameGuards(as other: SitePolicy) -> Bool {
-        passwords == other.passwords && allowed == other.allowed
+        missingGuard(of: other) == nil && other.missingGuard(of: self) == nil
+    }
+
+    /// The key of a guard of `other` that this policy lacks, or has with another value.
+    func missingGuard(of other: SitePolicy) -> String? {
+        if other.isHidden, !isHidden { return "respond" }
+        if other.allowed != nil, other.allowed != allowed { return "allow" }
+        if other.passwords != nil, other.passwords != passwords { return "password-file" }
+        return other.login != nil && other.login != login ? "auth" : nil
     }
 
     /// A visitor whose address is not known is in no network.
@@ -133,6 +183,20 @@ final class SitePolicy: Sendable {
         guard let visitor = visitor?.unmapped else { return false }
         if case .unix = visitor { return false }
         return allowed.contains { $0.contains(Endpoint(visitor).address) }
+    }
+
+    /// The response of `redirect` or `respond`, or the way from a stripped prefix to its folder.
+    func fixedResponse(to request: borrowing Request) -> Response? {
+        // An application may answer the challenges of ACME.
+        if let answer, !ChallengeFiles.isChallenge(request.head) {
+            return answer.response(to: request)
+        }
+        guard let strippedPrefix, request.head.hasPath(strippedPrefix),
+            request.method == .get || request.method == .head
+        else { return nil }
+        // Without the slash, the page's relative links would lead out of the prefix.
+        let query: String = request.rawQuery.map { "?" + $0 } ?? ""
+        return Response(HTTPStatus(308), fields: ["Location": strippedPrefix + "/" + query])
     }
 
     var hasHeaders: Bool { !headers.isEmpty }
@@ -155,8 +219,18 @@ final class SitePolicy: Sendable {
     /// For each key that is not at its default, a digest by which gateways compare it.
     ///
     /// That of the passwords covers only the users' names, so that no hash can be guessed from it.
+    /// Likewise that of a request's headers, whose values may be secrets.
     var digests: [String: String] {
+        func names(_ all: [String]) -> String? {
+            all.isEmpty ? nil : all.map { $0.lowercased() }.sorted().joined(separator: ",")
+        }
+        let redirects: Bool = if case .redirect = answer { true } else { false }
         let texts: [String: String?] = [
+            "auth": login?.text,
+            "auth-headers": names(loginHeaders),
+            "request-header": names(requestHeaders.map(\.name)),
+            "strip-prefix": strippedPrefix,
+            redirects ? "redirect" : "respond": answer?.text,
             "max-body": maxBody == .max ? nil : "\(maxBody)",
             "timeout": timeout.map { "\($0.components)" },
             "buffer": buffers ? nil : "false",
@@ -168,23 +242,6 @@ final class SitePolicy: Sendable {
                 : headers.map { "\($0.name.lowercased()):\($0.value)" }.joined(separator: "\n"),
         ]
         return texts.compactMapValues { $0.map { SiteList.digest(of: Array($0.utf8)) } }
-    }
-}
-
-extension PublicSettings {
-    /// Whether a rule applies to anything that is published or redirected.
-    package func serves(_ place: SitePlace) -> Bool {
-        let hosts: [String] = publications.map(\.host) + redirects.keys
-        let names: [String] = [place.host, Publication.wildcard(of: place.host)]
-        let serving: [String] = hosts.filter(place.covers) + names.filter(hosts.contains).prefix(1)
-        return serving.contains { redirects[$0] != nil }
-            || publications.contains { published in
-                let prefixes: [String] = [published.prefix, place.prefix].sorted {
-                    $0.count < $1.count
-                }
-                return serving.contains(published.host)
-                    && (prefixes[0].isEmpty || ProxyPath.isBelow(prefixes[1], prefixes[0]))
-            }
     }
 }
 

@@ -206,6 +206,7 @@ extension GatewayFacts {
         self.init()
         for (gateway, list) in lists.sorted(by: { $0.gateway < $1.gateway }) {
             if list == nil { unlisted.append(gateway) }
+            guarded.formUnion(list?.guarded ?? [])
             for (host, services) in list?.services ?? [:] {
                 sites[host, default: .init()].gateways.append(gateway)
                 sites[host]?.services.formUnion(services)

@@ -7,6 +7,9 @@ import TextForms
 
 /// One entry of `--publish`.
 package struct Publication: Equatable, Sendable {
+    /// Stands for each host that has no entry.
+    package static let anyHost: String = "*"
+
     /// In lower case; `*.example.com` stands for each name directly below that domain.
     package let host: String
     /// Without a last slash, so empty for the whole host.
@@ -24,11 +27,14 @@ package struct Publication: Equatable, Sendable {
     /// Reads a host or a wildcard, and returns its canonical form.
     package static func host(_ text: String) -> String? {
         let host: String = HostName.canonical(text)
-        return isHost(host) ? host : nil
+        return host == anyHost || isHost(host) ? host : nil
     }
 
     /// The wildcard that stands for `host`: `*.example.com` for `www.example.com`.
     package static func wildcard(of host: String) -> String { "*" + host.drop { $0 != "." } }
+
+    /// The names whose entries can serve `host`, the best first.
+    static func names(for host: String) -> [String] { [host, wildcard(of: host), anyHost] }
 
     /// Whether all servers read the path in the same way.
     package static func isPlain(_ path: String) -> Bool {
@@ -54,6 +60,8 @@ final class SiteRoute: Sendable {
     let service: ServiceRoute?
     let tally: SiteTally?
     let policy: SitePolicy
+    /// The instances of `policy.login`.
+    let login: ServiceRoute?
     /// Differs between the password files of a host, so that a browser keeps a login for each.
     let realm: String
     private let views: (plain: SiteView, secure: SiteView)
@@ -77,11 +85,14 @@ final class SiteRoute: Sendable {
         }
         service = longest.map { lookup.route($0.service) }
         tally = key.map(lookup.tally)
-        policy = SitePolicy.of(host, prefix, among: settings.rules)
+        policy = SitePolicy.of(host, prefix, in: settings)
+        login = policy.login.map { lookup.route($0.service) }
         let guards: [(prefix: String, file: PasswordFile)] = settings.rules.compactMap {
             place,
             rule in
-            guard case let file?? = rule.passwords, place.covers(host: host) else { return nil }
+            guard case let file?? = rule.passwords, place.covers(host: host, in: settings) else {
+                return nil
+            }
             return (place.prefix, file)
         }
         let first: String =
@@ -93,7 +104,8 @@ final class SiteRoute: Sendable {
                 isSecure: isSecure,
                 policy,
                 to: longest?.service,
-                hostPasswords: guards.map(\.file)
+                hostPasswords: guards.map(\.file),
+                identities: longest.flatMap { lookup.identities[$0.service] } ?? []
             )
         }
         views = (view(false), view(true))
@@ -110,6 +122,16 @@ struct SiteTable: Sendable {
     struct Lookup {
         let route: (ServiceName) -> ServiceRoute
         let tally: (SiteKey) -> SiteTally
+        /// See `PublicSettings.identities`.
+        fileprivate(set) var identities: [ServiceName: Set<String>] = [:]
+
+        init(
+            route: @escaping (ServiceName) -> ServiceRoute,
+            tally: @escaping (SiteKey) -> SiteTally
+        ) {
+            self.route = route
+            self.tally = tally
+        }
     }
 
     /// All routes of one host.
@@ -131,7 +153,8 @@ struct SiteTable: Sendable {
             _ settings: PublicSettings,
             _ lookup: Lookup
         ) {
-            let ruled: [String] = settings.rules.keys.filter { $0.covers(host: host) }.map(\.prefix)
+            let ruled: [String] = settings.rules.keys.filter { $0.covers(host: host, in: settings) }
+                .map(\.prefix)
             let routes: [SiteRoute] = Set(places.map(\.prefix) + ruled + [""])
                 .sorted { ($0.utf8.count, $0) > ($1.utf8.count, $1) }
                 .map { SiteRoute(host, $0, among: places, settings, lookup) }
@@ -180,6 +203,9 @@ struct SiteTable: Sendable {
 
     /// A redirected host has a site without services, which hides the site of a wildcard.
     init(_ settings: PublicSettings, _ lookup: Lookup) {
+        var lookup: Lookup = lookup
+        lookup.identities = settings.identities
+        let answered: Set<String> = settings.answeredHosts
         let places: [String: [Publication]] = Dictionary(
             grouping: settings.publications,
             by: \.host
@@ -188,16 +214,16 @@ struct SiteTable: Sendable {
         for host in Set(places.keys).union(settings.redirects.keys).union(
             settings.rules.keys.map(\.host)
         ) {
-            let names: [String] = [host, Publication.wildcard(of: host)]
+            let served: String? = Publication.names(for: host).first {
+                places[$0] != nil || settings.redirects[$0] != nil
+            }
             guard
-                let served = names.first(where: {
-                    places[$0] != nil || settings.redirects[$0] != nil
-                })
+                served != nil || !answered.isDisjoint(with: [host, Publication.wildcard(of: host)])
             else { continue }
             sites[host] = Site(
                 host,
-                places[served] ?? [],
-                isRedirected: places[served] == nil,
+                served.flatMap { places[$0] } ?? [],
+                isRedirected: served.flatMap { settings.redirects[$0] } != nil,
                 settings,
                 lookup
             )
@@ -237,10 +263,13 @@ struct SiteTable: Sendable {
     func site(at authority: String) -> (host: String, site: Site)? {
         let host: String = Self.host(of: authority)
         if let found = host.withBytes(find) { return found }
-        guard let dot = host.utf8.firstIndex(of: UInt8(ascii: ".")), dot != host.startIndex
-        else { return nil }
-        let wildcard: String = "*" + host[dot...]
-        return wildcard.withBytes(find).map { (host, $0.site) }
+        // The instance's node knows a visitor's request by its host.
+        guard !host.isEmpty else { return nil }
+        let dot: String.Index? = host.utf8.firstIndex(of: UInt8(ascii: "."))
+        let wildcard: String? = dot.flatMap { $0 == host.startIndex ? nil : "*" + host[$0...] }
+        return (wildcard?.withBytes(find) ?? Publication.anyHost.withBytes(find)).map {
+            (host, $0.site)
+        }
     }
 
     static func host(of authority: String) -> String {
@@ -251,89 +280,23 @@ struct SiteTable: Sendable {
     }
 }
 
-/// A path as the most lenient server reads it.
-///
-/// Such a server decodes more than once, takes a backslash for a slash, drops parameters after a
-/// semicolon, and skips empty segments.
-struct LoosePath: Sendable {
-    /// How many layers of percent-encoding a path may have.
-    private static let layers: Int = 4
-    private static let dot = UInt8(ascii: ".")
-
-    private var segments: [ArraySlice<UInt8>] = []
-
-    /// False for most paths, which then need no second reading.
-    static func mayDiffer(from path: String) -> Bool {
-        var last: UInt8 = 0
-        for byte in path.utf8 {
-            switch Unicode.Scalar(byte) {
-            case "%", "\\", ";": return true
-            case "/", ".": if last == UInt8(ascii: "/") { return true }
-            default: break
-            }
-            last = byte
-        }
-        return false
-    }
-
-    /// `nil` if the path could lead upwards; browsers resolve `..` before they ask.
-    init?(_ path: String) {
-        guard let bytes = Self.decodedFully(Array(path.utf8)) else { return nil }
-        for segment in bytes.split(whereSeparator: { "/\\".utf8.contains($0) }) {
-            let name: ArraySlice<UInt8> = segment.prefix { !";?#\0".utf8.contains($0) }
-            // Some servers drop spaces and control characters.
-            let visible: [UInt8] = name.filter { $0 > UInt8(ascii: " ") }
-            guard visible != [Self.dot, Self.dot] else { return nil }
-            if !visible.isEmpty, visible != [Self.dot] { segments.append(name) }
-        }
-    }
-
-    var lowercased: LoosePath {
-        var lower: LoosePath = self
-        lower.segments = segments.map { $0.map { 0x41...0x5A ~= $0 ? $0 | 0x20 : $0 }[...] }
-        return lower
-    }
-
-    func isBelow(_ prefix: LoosePath) -> Bool { segments.starts(with: prefix.segments) }
-
-    private static func decodedFully(_ path: [UInt8]) -> [UInt8]? {
-        var bytes: [UInt8] = path
-        for _ in 0...layers {
-            let next: [UInt8] = decoded(bytes)
-            if next.count == bytes.count { return hidesASCII(bytes) ? nil : bytes }
-            bytes = next
-        }
-        return nil
-    }
-
-    /// Whether there is overlong UTF-8 or an escape like `%u002e`, which old servers decode.
-    private static func hidesASCII(_ bytes: [UInt8]) -> Bool {
-        bytes.indices.dropLast().contains { index in
-            switch (bytes[index], bytes[index + 1]) {
-            case (0xC0...0xC1, 0x80...0xBF), (0xE0, 0x80...0x81), (0xF0, 0x80): true
-            case (0x25, 0x55), (0x25, 0x75): bytes[(index + 2)...].starts(with: "00".utf8)
-            default: false
+extension PublicSettings {
+    /// The services behind `auth`, each with the headers by which it learns who a visitor is.
+    var identities: [ServiceName: Set<String>] {
+        guard !logins.isEmpty else { return [:] }
+        var found: [ServiceName: Set<String>] = [:]
+        let prefixes = Set<String>(publications.map(\.prefix) + rules.keys.map(\.prefix))
+        for host in Set(publications.map(\.host) + rules.keys.map(\.host)) {
+            let places: [SitePlace] = rules.filter { $1.login != nil || $1.loginHeaders != nil }
+                .keys
+                .filter { $0.covers(host: host, in: self) }
+            for prefix in prefixes where places.contains(where: { $0.covers(path: prefix) }) {
+                let policy: SitePolicy = .of(host, prefix, in: self)
+                guard policy.login != nil, let service = publication(of: host, prefix)?.service
+                else { continue }
+                found[service, default: []].formUnion(policy.loginHeaders)
             }
         }
-    }
-
-    /// Decodes one layer; a percent sign without digits stays.
-    private static func decoded(_ bytes: [UInt8]) -> [UInt8] {
-        var result: [UInt8] = []
-        result.reserveCapacity(bytes.count)
-        var index: Int = 0
-        while index < bytes.count {
-            if bytes[index] == UInt8(ascii: "%"), index + 2 < bytes.count,
-                let high = ASCII.hexDigit(bytes[index + 1]),
-                let low = ASCII.hexDigit(bytes[index + 2])
-            {
-                result.append(high << 4 | low)
-                index += 3
-            } else {
-                result.append(bytes[index])
-                index += 1
-            }
-        }
-        return result
+        return found
     }
 }

@@ -34,13 +34,20 @@ final class SiteView: Sendable {
     private let isStickyByAddress: Bool
     /// What each request gets.
     private let ownFields: HeaderFields
+    /// The names that a visitor may not send, in the form of `HeaderFields.canonical`.
+    let withheld: Set<[UInt8]>
+    /// What a login server has said of one request's visitor.
+    private let granted: HeaderFields?
+    /// The cookies that a login server has renewed for one request.
+    private let renewedCookies: HeaderFields?
 
     init(
         _ settings: PublicSettings,
         isSecure: Bool,
         _ policy: SitePolicy = .standard,
         to service: ServiceName? = nil,
-        hostPasswords: [PasswordFile] = []
+        hostPasswords: [PasswordFile] = [],
+        identities: Set<String> = []
     ) {
         let stickiness: Stickiness? = service.flatMap { settings.stickiness[$0] }
         self.policy = policy.over(isSecure: isSecure)
@@ -55,7 +62,21 @@ final class SiteView: Sendable {
         if let timeout = self.policy.timeout {
             own.append(.pingdTimeout, "\(timeout.nanoseconds / 1_000_000)")
         }
+        if let prefix = policy.strippedPrefix { own.append(.pingdPrefix, prefix) }
         ownFields = own
+        withheld = Set((identities + policy.requestHeaders.map(\.name)).map(HeaderFields.canonical))
+        (granted, renewedCookies) = (nil, nil)
+    }
+
+    /// The view for one request, after a login server has admitted it with these fields.
+    init(_ view: SiteView, admittedWith granted: HeaderFields) {
+        (policy, isSecure, proxies, pages) = (view.policy, view.isSecure, view.proxies, view.pages)
+        (hostPasswords, cookie) = (view.hostPasswords, view.cookie)
+        (isStickyByAddress, ownFields, withheld) = (
+            view.isStickyByAddress, view.ownFields, view.withheld
+        )
+        self.granted = granted.only(view.policy.loginHeaders)
+        renewedCookies = granted.only(["Set-Cookie"])
     }
 
     /// The client's IP address as a trusted proxy has given it.
@@ -90,15 +111,86 @@ final class SiteView: Sendable {
             if !fields.contains(.host) { fields.append(.host, like: .host, of: received) }
             if !clients.isEmpty { fields.append(.forwardedFor, clients) }
             fields.append(.forwardedHost, like: host, of: received)
+            if isFromProxy {
+                nameVisitor(of: request, behindProxyIn: &fields)
+            } else if !clients.isEmpty {
+                fields.append(.realIP, clients)
+            }
             if !fields.contains(.requestID) { fields.append(.requestID, request.id) }
             cookie?.remove(from: &fields)
             if policy.passwords != nil || hasPasswordOfHost(received) {
                 fields.remove(.authorization)
             }
+            if !withheld.isEmpty { applyRules(to: &fields) }
+        }
+        if let prefix = policy.strippedPrefix {
+            let rest = Substring(head.target.utf8.dropFirst(prefix.utf8.count))
+            head.target = (rest.utf8.first == UInt8(ascii: "/") ? "" : "/") + rest
         }
         head.addUpgrade(of: request.head)
         return head
     }
+
+    /// A proxy that names its client only by `X-Real-IP` keeps its word.
+    private func nameVisitor(of request: Request, behindProxyIn fields: inout HeaderFields) {
+        guard request.fields.contains(.forwardedFor) || !fields.contains(.realIP) else { return }
+        fields.remove(.realIP)
+        if let address = address(of: request) { fields.append(.realIP, address) }
+    }
+
+    /// The IP address that `allow` judges.
+    private func address(of request: Request) -> String? {
+        let address: SocketAddress? = proxies.address(of: request.client, request.fields)
+        if case .unix = address { return nil }
+        return address?.unmapped.host
+    }
+
+    private func applyRules(to fields: inout HeaderFields) {
+        fields.remove(spellingsOf: withheld)
+        for header in policy.requestHeaders
+        where !header.value.isEmpty && granted?.contains(header.name) != true {
+            fields.append(header.name, header.value)
+        }
+        if let granted { fields.append(contentsOf: granted) }
+    }
+
+    /// Returns the question to a login server: the visitor's fields, without a body.
+    ///
+    /// The server decides by host, path and address, so not even a trusted proxy may name them.
+    func question(about request: Request, to server: LoginServer, in site: SiteView) -> Head {
+        var head = Head(.get, server.target, fields: request.fields.passedOn(in: HeaderFields()))
+        head.drop(.answered | .ofNodes | .forwarding | .host)
+        head.dropForgeries(isFromProxy: false, mayChangePath: false)
+        let authority: String = request.fields[.host] ?? ""
+        let host: String =
+            SiteTable.host(of: authority)
+            + (HostPort(authority: authority).port.map { ":" + $0 } ?? "")
+        head.changeFields { fields in
+            fields.remove(spellingsOf: site.withheld.union(Self.notAsked))
+            if site.policy.passwords != nil || site.hasPasswordOfHost(request.fields) {
+                fields.remove(.authorization)
+            }
+            fields.append(contentsOf: ownFields)
+            fields.append(.host, host)
+            fields.append(.forwardedHost, host)
+            fields.append("X-Forwarded-Method", request.method.name)
+            fields.append("X-Forwarded-Uri", request.head.target)
+            if let address = address(of: request) {
+                fields.append(.forwardedFor, address)
+                fields.append(.realIP, address)
+            }
+            if !fields.contains(.requestID) { fields.append(.requestID, request.id) }
+        }
+        return head
+    }
+
+    /// These speak of the application's resource, and would change the login server's status.
+    private static let notAsked = Set<[UInt8]>(
+        [
+            "If-Match", "If-Modified-Since", "If-None-Match", "If-Range", "If-Unmodified-Since",
+            "Range", "X-Original-Method",
+        ].map(HeaderFields.canonical)
+    )
 
     /// Counts `Via` too, in which 0.4.0 writes the name.
     private static func isInLoop(_ fields: HeaderFields) -> Bool {
@@ -135,6 +227,7 @@ final class SiteView: Sendable {
         if policy.hasHeaders, case let status = head.status {
             head.changeFields { policy.apply(to: &$0, of: status) }
         }
+        if let renewedCookies { head.changeFields { $0.append(contentsOf: renewedCookies) } }
         guard let cookie, let instance = home(),
             cookie.instance(in: request.fields)?.matches(instance) != true
         else { return }
@@ -149,46 +242,22 @@ final class SiteView: Sendable {
             case 404, 409, 429: .bare(.serviceUnavailable)
             case let status: .bare(HTTPStatus(UInt16(clamping: status)))
             }
-        let host: String = SiteTable.host(of: request.fields[.host] ?? "")
-        return policy.applied(to: pages.applied(to: bare, at: host))
-    }
-}
-
-/// What the proxies in front of this node say about a visitor.
-extension TrustedProxies {
-    /// How many entries of `X-Forwarded-For` are searched for the visitor.
-    private static let proxyLimit: Int = 16
-
-    /// Whether the visitor uses TLS, with this node or with a trusted proxy.
-    func isSecure(_ request: Request) -> Bool {
-        guard contains(request.client), let schemes = request.fields[.forwardedProto] else {
-            return request.isSecure
-        }
-        // Traefik writes `wss` for a WebSocket.
-        return ["https", "wss"].contains(schemes.part(before: ",").withoutOuterSpace.lowercased())
+        return applied(to: page(for: bare, request))
     }
 
-    /// The last address that is not a trusted proxy's; the visitor may have made up those before.
-    func visitor(in fields: HeaderFields) -> String? {
-        let entries: [String] = fields.values(of: .forwardedFor).flatMap {
-            $0.parts(separatedBy: ",")
-        }
-        var visitor: SocketAddress?
-        for entry in entries.reversed().prefix(Self.proxyLimit) {
-            let host: Substring = HostPort(typed: entry.withoutOuterSpace[...]).host.trimmed {
-                $0 == "[" || $0 == "]"
-            }
-            guard let address = SocketAddress(literal: String(host), port: 0) else { break }
-            visitor = address
-            guard contains(address) else { break }
-        }
-        return visitor?.unmapped.host
+    func unavailable(for request: Request) -> Response {
+        page(for: .bare(.serviceUnavailable), request)
     }
 
-    /// The address by which a site admits a visitor; `nil` if a trusted proxy's is not valid.
-    func address(of client: SocketAddress, _ fields: HeaderFields) -> SocketAddress? {
-        guard contains(client), fields.contains(.forwardedFor) else { return client }
-        return visitor(in: fields).flatMap { SocketAddress(literal: $0, port: 0) }
+    private func page(for bare: Response, _ request: Request) -> Response {
+        pages.applied(to: bare, at: SiteTable.host(of: request.fields[.host] ?? ""))
+    }
+
+    /// Completes a response of this node.
+    func applied(to response: Response) -> Response {
+        var response: Response = policy.applied(to: response)
+        if let renewedCookies { response.fields.append(contentsOf: renewedCookies) }
+        return response
     }
 }
 

@@ -62,7 +62,9 @@ final class RequestMonitor: NodeFeature {
         of subject: @autoclosure () -> AccessRecord.Subject
     ) {
         if !outcome.isCounted { count(outcome) }
-        if log.isWanted { log.add(AccessRecord(subject: subject(), outcome: copy outcome)) }
+        if log.isWanted, outcome.isLogged {
+            log.add(AccessRecord(subject: subject(), outcome: copy outcome))
+        }
     }
 
     /// Counts an attempt that has failed, and whose request goes to another instance.

@@ -52,6 +52,8 @@ struct RequestOutcome: Sendable {
     var isClientsFault: Bool = false
     /// Whether the monitor has counted the request before its end.
     var isCounted: Bool = false
+    /// False for a question to a login server, whose visitor has a line of its own.
+    var isLogged: Bool = true
 }
 
 extension RequestOutcome {

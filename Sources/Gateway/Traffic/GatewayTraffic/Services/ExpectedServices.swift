@@ -74,6 +74,7 @@ final class ExpectedServices: NodeFeature {
         let published = settings.publications.filter { !settings.maintenance.contains($0.host) }
         let uses: [(service: ServiceName, isTCP: Bool, user: String)] =
             published.map { ($0.service, false, $0.host + $0.prefix) }
+            + settings.logins.map { ($1, false, $0.text) }
             + forwarder.forwards.map { ($0.service, true, "\($0.address)") }
         let reload = sites.givenAt
         let since = named.withLock { named in

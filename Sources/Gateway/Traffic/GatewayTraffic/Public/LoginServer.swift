@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Determinism
+import HTTP1
+import HTTPServer
+import Reactor
+package import ServiceRouting
+import TextForms
+
+/// The service that decides whether a visitor may pass: the key `auth`.
+package struct LoginServer: Equatable, Sendable {
+    package let service: ServiceName
+    /// The path, perhaps with a query.
+    let target: String
+
+    /// Reads `SERVICE/PATH`; `nil` for any other form.
+    package init?(_ text: String) {
+        let name: String = text.part(before: "/")
+        target = String(text.dropFirst(name.count))
+        guard let service = ServiceName(name), Publication.isPlain(target.part(before: "?")),
+            target.utf8.allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "#") })
+        else { return nil }
+        self.service = service
+    }
+
+    var text: String { service.text + target }
+}
+
+/// The client of one question to a `LoginServer`; it collects the response, and judges it.
+final class LoginQuestion: Client {
+    enum Verdict: Sendable {
+        /// With the fields of the server's response.
+        case admitted(HeaderFields)
+        /// The visitor gets this, such as the login page.
+        case refused(Response)
+        /// The server has failed, hangs, or has sent nonsense.
+        case unknown
+    }
+
+    private static let timeout: Duration = .seconds(10)
+    /// Bytes of a login page.
+    private static let bodyLimit: Int = 1 << 20
+
+    let loop: EventLoop
+    private let conclusion: (Verdict) -> Void
+    /// `nil` once there is a verdict.
+    private var exchange: (any ClientListener)?
+    private var head: Head?
+    private var body: [UInt8] = []
+    private var timer: TimerID?
+
+    init(on loop: EventLoop, conclusion: @escaping (Verdict) -> Void) {
+        self.loop = loop
+        self.conclusion = conclusion
+    }
+
+    func ask(through exchange: any ClientListener) {
+        self.exchange = exchange
+        timer = loop.schedule(at: loop.now + Self.timeout) { [self] in
+            timer = nil
+            // This counts against the instance, and ends the exchange unless it tries another.
+            self.exchange?.clientIsOverdue()
+            abandon()
+        }
+        exchange.begin(with: self)
+        self.exchange?.clientEnded(trailers: HeaderFields())
+    }
+
+    private func abandon() {
+        let open: (any ClientListener)? = exchange
+        conclude(.unknown)
+        open?.clientLeft(ClientDeparture(.cancelled))
+    }
+
+    private func conclude(_ verdict: Verdict) {
+        guard exchange.take() != nil else { return }
+        timer.take().map(loop.cancel)
+        conclusion(verdict)
+    }
+
+    private var verdict: Verdict {
+        guard let head, body.count <= Self.bodyLimit else { return .unknown }
+        return switch head.status.code {
+        case 200..<300: .admitted(head.fields)
+        case 300..<500: .refused(Response(head.status, fields: head.fields, body: body))
+        default: .unknown
+        }
+    }
+
+    // MARK: The calls of the exchange
+
+    func respond(_ head: Head, content: borrowing Span<UInt8>) {
+        (self.head, body) = (head, Array(content))
+        conclude(verdict)
+    }
+
+    func begin(_ head: Head) -> Bool {
+        self.head = head
+        if !head.status.allowsContent { conclude(verdict) }
+        return head.status.allowsContent
+    }
+
+    func write(_ content: borrowing Span<UInt8>) {
+        guard body.count <= Self.bodyLimit else { return }
+        body += Array(content)
+        // A call must not call back.
+        loop.atEndOfTurn { [self, count = content.count] in
+            if body.count > Self.bodyLimit { abandon() } else { exchange?.clientTook(count) }
+        }
+    }
+
+    func end(trailers: HeaderFields) { conclude(verdict) }
+    /// An error of this node.
+    func respond(_ response: Response) { conclude(.unknown) }
+    func fail() { conclude(.unknown) }
+    /// The question offers no upgrade, so the exchange accepts none.
+    func upgrade(_ head: Head, idle: Duration) {}
+    func want(_ count: Int) {}
+    func passed(_ count: Int) {}
+    func flush() {}
+}
