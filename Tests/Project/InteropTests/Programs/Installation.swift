@@ -14,6 +14,9 @@ enum Installation {
     static let python =
         variables["PINGD_APPLICATIONS"] ?? Repository.file(".build/applications/bin/python").path
 
+    static let gitea = Repository.file(".build/conda/bin/gitea").path
+    static let oauth2Proxy = Repository.file(".build/conda/bin/oauth2-proxy").path
+
     static let hasGoPeer = TestRun.has(gopeer)
     static let hasApplications = TestRun.has("chromium", python)
 
