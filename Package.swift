@@ -231,7 +231,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             dependencies: [
                 "CCurl", "CWatchdog", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText",
                 "TextForms", "Inspection", "Reactor", "Wire", "WireSecurity", "MemberAddresses",
-                "ServiceRouting", "Findings", "Determinism",
+                "ServiceRouting", "Findings", "Determinism", "JobQueue",
                 argumentParser,
             ]
         ),

@@ -1610,7 +1610,7 @@ paths:
 
         **The body** is one job in JSON, lines of such jobs (`application/x-ndjson`), or the payload
         itself (`application/octet-stream`). The parameters hold for the jobs without such a field,
-        and the queue's settings for the rest.
+        and the queue's settings for the rest. `/queues/{name}/batch` takes several jobs as one JSON value.
         A request has at most 10,000 jobs with 4 MiB of payloads, within `--http-max-body`.
 
         **All lines are stored, or none.** If one is refused, `line` in the problem has its number.
@@ -1621,26 +1621,11 @@ paths:
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
-        - name: delay
-          in: query
-          description: The time until a worker may have a job.
-          schema: { $ref: '#/components/schemas/JobDelay' }
-        - name: ttl
-          in: query
-          description: After `delay` plus `ttl`, a job no longer starts; it becomes a dead letter.
-          schema: { $ref: '#/components/schemas/JobLifetime' }
-        - name: attempts
-          in: query
-          description: The leases after which a job becomes a dead letter.
-          schema: { $ref: '#/components/schemas/JobAttempts' }
-        - name: backoff
-          in: query
-          description: The longest pause after the first failure.
-          schema: { $ref: '#/components/schemas/JobBackoff' }
-        - name: minCopies
-          in: query
-          description: With 2, the request fails unless two disks have the jobs.
-          schema: { type: integer, minimum: 1, maximum: 2 }
+        - $ref: '#/components/parameters/JobDelay'
+        - $ref: '#/components/parameters/JobTtl'
+        - $ref: '#/components/parameters/JobAttempts'
+        - $ref: '#/components/parameters/JobBackoff'
+        - $ref: '#/components/parameters/JobMinCopies'
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
         required: true
@@ -1661,36 +1646,55 @@ paths:
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
         '409': { $ref: '#/components/responses/HolderOutdated' }
-        '413':
-          description: >-
-            `payload-too-large`: a payload has more than 1 MiB, or the request has too many jobs or
-            bytes. `body-too-large`, as for every request. Nothing was stored.
-          content:
-            application/problem+json:
-              schema: { $ref: '#/components/schemas/Problem' }
+        '413': { $ref: '#/components/responses/JobsTooLarge' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
-        '422':
-          description: >-
-            `idempotency-key-reused`: the key belongs to other payloads.
+        '422': { $ref: '#/components/responses/JobKeyReused' }
+        '503': { $ref: '#/components/responses/JobsNotStored' }
+        '507': { $ref: '#/components/responses/QueueFull' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /queues/{name}/batch:
+    post:
+      operationId: addJobBatch
+      summary: Add several jobs, as one JSON value
+      description: |
+        It does what `POST /queues/{name}/jobs` does with lines, with the same parameters and limits.
+
+        **All jobs are stored, or none.** If one is refused, `field` in the problem begins with its
+        position, counted from 0: `jobs[2].ttl`.
+      tags: [queues]
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+        - $ref: '#/components/parameters/JobDelay'
+        - $ref: '#/components/parameters/JobTtl'
+        - $ref: '#/components/parameters/JobAttempts'
+        - $ref: '#/components/parameters/JobBackoff'
+        - $ref: '#/components/parameters/JobMinCopies'
+        - $ref: '#/components/parameters/IdempotencyKey'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/NewJobs' }
+            example: { jobs: [{ text: teapot }, { json: { order: 17 }, delay: 5m }] }
+      responses:
+        '200':
+          description: The jobs are stored.
           content:
-            application/problem+json:
-              schema: { $ref: '#/components/schemas/Problem' }
-        '503':
-          description: >-
-            `no-holder`, `holder-unavailable` or `members-not-known`, as for every queue. With
-            `minCopies=2` also `too-few-holders`: nothing was stored; or `copy-missing`: only the
-            first holder has stored the jobs.
-          content:
-            application/problem+json:
-              schema: { $ref: '#/components/schemas/Problem' }
-        '507':
-          description: >-
-            `queue-full`: the queue, all queues of its holder, or its disk is full. Nothing was
-            stored.
-          content:
-            application/problem+json:
-              schema: { $ref: '#/components/schemas/Problem' }
+            application/json:
+              schema: { $ref: '#/components/schemas/AddedJobs' }
+              example: { queue: orders, ids: [1f0c9a5e3b7d42a80000000001c4e1d2], copies: 2 }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '409': { $ref: '#/components/responses/HolderOutdated' }
+        '413': { $ref: '#/components/responses/JobsTooLarge' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '422': { $ref: '#/components/responses/JobKeyReused' }
+        '503': { $ref: '#/components/responses/JobsNotStored' }
+        '507': { $ref: '#/components/responses/QueueFull' }
         default: { $ref: '#/components/responses/Problem' }
 
   /queues/{name}/jobs/{id}:
@@ -4691,6 +4695,31 @@ components:
         `true` for a client that only looks, such as a dashboard. Durable messages then go on
         waiting for their reader. Not with `consumer`.
       schema: { type: boolean }
+    JobDelay:
+      name: delay
+      in: query
+      description: The time until a worker may have a job.
+      schema: { $ref: '#/components/schemas/JobDelay' }
+    JobTtl:
+      name: ttl
+      in: query
+      description: After `delay` plus `ttl`, a job no longer starts; it becomes a dead letter.
+      schema: { $ref: '#/components/schemas/JobLifetime' }
+    JobAttempts:
+      name: attempts
+      in: query
+      description: The leases after which a job becomes a dead letter.
+      schema: { $ref: '#/components/schemas/JobAttempts' }
+    JobBackoff:
+      name: backoff
+      in: query
+      description: The longest pause after the first failure.
+      schema: { $ref: '#/components/schemas/JobBackoff' }
+    JobMinCopies:
+      name: minCopies
+      in: query
+      description: With 2, the request fails unless two disks have the jobs.
+      schema: { type: integer, minimum: 1, maximum: 2 }
     IdempotencyKey:
       name: Idempotency-Key
       in: header
@@ -4782,6 +4811,34 @@ components:
             detail: This request needs a data directory; start the node with --data-dir.
             code: no-journal
             retryable: false
+    JobsTooLarge:
+      description: >-
+        `payload-too-large`: a payload has more than 1 MiB, or the request has too many jobs or
+        bytes. `body-too-large`, as for every request. Nothing was stored.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+    JobKeyReused:
+      description: >-
+        `idempotency-key-reused`: the key belongs to other payloads.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+    JobsNotStored:
+      description: >-
+        `no-holder`, `holder-unavailable` or `members-not-known`, as for every queue. With
+        `minCopies=2` also `too-few-holders`: nothing was stored; or `copy-missing`: only the
+        first holder has stored the jobs.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+    QueueFull:
+      description: >-
+        `queue-full`: the queue, all queues of its holder, or its disk is full. Nothing was
+        stored.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
     HolderOutdated:
       description: '`holder-outdated`: the `members` have an earlier pingd, which cannot do this. Nothing was done.'
       content:
@@ -6463,6 +6520,12 @@ components:
         attempts: { $ref: '#/components/schemas/JobAttempts' }
         backoff: { $ref: '#/components/schemas/JobBackoff' }
         attributes: { $ref: '#/components/schemas/JobAttributes' }
+    NewJobs:
+      type: object
+      required: [jobs]
+      additionalProperties: false
+      properties:
+        jobs: { type: array, minItems: 1, maxItems: 10000, items: { $ref: '#/components/schemas/NewJob' } }
     JobAttributes:
       type: object
       description: >-
@@ -6588,6 +6651,17 @@ components:
           type: array
           items: { type: string }
           description: Members that could not be asked, and may use other settings. Absent within a queue.
+        defaults: { $ref: '#/components/schemas/QueueDefaults' }
+    QueueDefaults:
+      type: object
+      description: What the node uses for a setting that is absent. It is left out within a queue.
+      required: [lease, delay, ttl, attempts, backoff]
+      properties:
+        lease: { type: string }
+        delay: { type: string }
+        ttl: { type: string }
+        attempts: { type: integer }
+        backoff: { type: string }
     QueueSettingsChange:
       type: object
       additionalProperties: false
@@ -6689,7 +6763,7 @@ components:
       required: [id, reason, attempts, diedAt, bytes, base64]
       properties:
         id: { $ref: '#/components/schemas/JobId' }
-        reason: { type: string, enum: [attempts, ttl], description: What has run out. }
+        reason: { type: string, enum: [attempts, ttl], description: 'What has run out; `attempts` also for a job without a good copy.' }
         attempts: { type: integer, minimum: 0, description: How often the job was leased. }
         diedAt: { type: string, format: date-time }
         bytes: { type: integer, minimum: 0, description: The size of the payload. }

@@ -131,16 +131,12 @@ enum DurationText {
 
     static func zeroOrMore(_ text: String) throws -> Duration { try read(text, least: .zero) }
 
-    /// The times of a job, which may be longer than any other.
+    /// The lifetime of a message or a job, which may be longer than any other.
     static func upToAYear(_ text: String) throws -> Duration {
         try read(text, least: .zero, most: .seconds(365 * 86_400))
     }
 
-    static func secondToYear(_ text: String) throws -> Duration {
-        try read(text, least: .seconds(1), most: .seconds(365 * 86_400))
-    }
-
-    private static func read(
+    static func read(
         _ text: String,
         least: Duration,
         most: Duration = .longestText

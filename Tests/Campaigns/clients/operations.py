@@ -53,6 +53,7 @@ CALLS = {
     "answerQuery": [({}, 404)],
     "discardDeadLetter": [({"number": 1}, 404)],
     "addJobs": [({}, 200), ({"body": {"text": "later", "delay": "1h"}, "minCopies": 2}, 200)],
+    "addJobBatch": [({"body": {"jobs": [{"text": "a", "delay": "1h"}] * 2}}, 200)],
     # These three get the token of `leaseJobs`, whose job the first one finishes.
     "acknowledgeJobs": [({}, 200)],
     "extendLeases": [({}, 409)],

@@ -105,9 +105,11 @@ import Testing
         cluster.add(cluster.jobs(5))
         cluster.silent = [cluster.ranked[0]]
         for _ in 0..<3 { cluster.pass(step) }
-        let second = try #require(cluster.count(at: 1))
-        #expect(cluster.count()?.waiting == 5 && second.without { _ in false }.waiting == 5)
-        #expect(second.without { $0 == cluster.ranked[0] }.waiting == 0)
+        let first = try [cluster.ranked[0]: #require(cluster.ask(.count))]
+        let second = try [cluster.ranked[1]: #require(cluster.ask(.count, at: 1))]
+        for replies in [first, second, first.merging(second) { $1 }] {
+            #expect(QueueCounts(replies).parts.reduce(0) { $0 + $1.waiting } == 5)
+        }
     }
 
     @Test func `a job that changes hands is asked for again`() {

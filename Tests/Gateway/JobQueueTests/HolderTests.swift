@@ -103,7 +103,8 @@ import Testing
         cluster.pass(.seconds(45))
         let count = try #require(cluster.count())
         #expect([count.waiting, count.running, count.workers] == [1, 0, 0])
-        #expect(count.oldest == .seconds(15))
+        // The lease has ended 15 s ago, and a pause of 5 to 10 s has followed.
+        #expect(.seconds(5) ... .seconds(10) ~= count.oldest ?? .zero)
         #expect(cluster.leased(cluster.wait())?.first?.lease == 2)
         #expect(cluster.ask(.release(first, delay: nil)) == .outcomes([.outdated]))
         #expect(cluster.count()?.running == 1)

@@ -14,6 +14,8 @@ final class Holders {
     var silent: Set<String> = []
     /// Calls to these members wait until `thaw`, and the members do nothing.
     var frozen: Set<String> = []
+    /// After so many further calls, a member is silent.
+    var callsLeft: [String: Int] = [:]
     private(set) var damaged: [Job.ID] = []
     private(set) var higherRuns: [String: UInt64] = [:]
     private var held: [(call: JobSyncCall, from: String, to: String)] = []
@@ -107,6 +109,8 @@ final class Holders {
 
     private func deliver(_ call: JobSyncCall, from name: String, to member: String) {
         guard !frozen.contains(member) else { return held.append((call, name, member)) }
+        if callsLeft[member] == 0 { silent.insert(member) }
+        callsLeft[member]? -= 1
         let received = silent.contains(member) ? nil : JobSyncCall.read(call.bytes)
         let reply = received.flatMap { step(member, .call($0, from: name, 0)) }
         step(name, .reply(reply, from: member))

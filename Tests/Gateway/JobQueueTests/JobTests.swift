@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import JobQueue
 import JobSimulation
 import TestSupport
 import Testing
 
+@testable import JobQueue
+
 /// The life of a job at a holder that is alone.
 @Suite(.scoped) final class JobTests {
     private var table = MemoryTable()
+    private var timers = JobTimers()
     private var now = Instant.origin
     private let requests = JobReplication(
         name: "a",
@@ -26,6 +28,7 @@ import Testing
 
     private func lease(after seconds: Int = 0) -> JobRequests.Leased? {
         now += .seconds(seconds)
+        timers.advance(requests.replica, in: &table, at: now)
         return requests.lease(from: "q", limit: 1, for: .seconds(30), to: "w", in: &table, at: now)
             .first
     }

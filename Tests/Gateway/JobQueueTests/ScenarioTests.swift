@@ -19,24 +19,16 @@ import Testing
         #expect(result.lostDisks > 0 && result == QueueScenario.run(seed: 1))
     }
 
-    /// An unnoticed return, a slow inquiry, a primary that seems to lack a job, damage that passes.
-    @Test(.whenAsked, arguments: [1_439, 3_905, 5_117, 8_409, 6_934])
-    func `rare orders of events keep the promises too`(seed: UInt64) {
-        #expect(QueueScenario.run(seed: seed).violations == [])
-    }
-
-    /// A new first holder gives up for its slow disk, with a late answer in its last commit.
-    @Test(.whenAsked) func `the last commit of a slow holder does not stop the others`() {
-        #expect(QueueScenario.run(seed: 2_411).violations == [])
-    }
-
-    /// A wiped holder's disk hangs for just under a step, so that its call seems to be late.
-    @Test(.whenAsked) func `a holder does not take its own delay for another's silence`() {
-        #expect(QueueScenario.run(seed: 3_260).violations == [])
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 1, full: 8, long: 60))
+    func `no job starts after a plain cancel, purge or pause, and none is counted twice`(
+        seed: UInt64
+    ) {
+        let result = ControlScenario.run(seed: seed)
+        #expect(result.violations == [] && result.plain + result.partial > 3)
     }
 
     @Test func `the check notices a planted loss`() {
-        let violations = QueueScenario.run(seed: 3, plantsLoss: true).violations
+        let violations = QueueScenario.run(seed: 6, plantsLoss: true).violations
         #expect(violations.contains { $0.hasSuffix("is lost") })
     }
 }

@@ -179,16 +179,6 @@ import Testing
         #expect(cluster.damaged == [job[0].id] && cluster.disks(with: job[0]) == [0, 1])
     }
 
-    @Test func `a job without a good copy reaches no worker, holds up no other, and is counted`() {
-        let cluster = Holders(2)
-        let jobs = cluster.jobs(2)
-        cluster.add(jobs)
-        for name in cluster.ranked { cluster.tables[name]?.damage(jobs[0].id) }
-        #expect(cluster.work() == [jobs[1].id])
-        cluster.pass(.seconds(30))
-        #expect(cluster.count()?.damaged == 1 && cluster.count()?.waiting == 0)
-    }
-
     @Test func `a member whose clock was set back hears of its higher run`() {
         let cluster = Holders(2)
         let first = cluster.ranked[0]

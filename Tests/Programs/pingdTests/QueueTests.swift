@@ -271,23 +271,27 @@ import Testing
         #expect(try damaged.ask("GET /status").body.contains("jobs-damaged"))
     }
 
-    @Test func `a job that is damaged on both disks is listed once, also page by page`() throws {
+    @Test func `damaged jobs are listed page by page, and are dead once both disks lack them`()
+        throws
+    {
         let cluster = try QueueCluster(holders: 2)
         let ids = try cluster.front.add(123_456_781...123_456_783, "?minCopies=2").ids
-        for node in cluster.nodes.values { try node.stop() }
-        let nodes = try cluster.nodes.map { name, node in
+        for (name, node) in cluster.nodes {
+            try node.stop()
             let file = URL(filePath: try #require(cluster.folders[name]) + "/journal.sqlite")
             try Data(contentsOf: file).replacing(Data("12345678".utf8), with: Data("02345678".utf8))
                 .write(to: file)
-            return try node.restarted()
         }
-        try eventually("both to find the damage") {
-            nodes.allSatisfy { (try? $0.queue())?.damaged == 6 }
-        }
+        let stopped = Array(cluster.nodes.values)
+        let node = try stopped[0].restarted()
+        try eventually("it to find the damage") { (try? node.queue())?.damaged == 3 }
         let target = "GET /queues/q/jobs?state=damaged&limit=2"
-        let first: JobPageBody = try nodes[1].ask(target).decoded()
-        let second: JobPageBody = try nodes[1].ask("\(target)&after=\(first.after ?? "")").decoded()
+        let first: JobPageBody = try node.ask(target).decoded()
+        let second: JobPageBody = try node.ask("\(target)&after=\(first.after ?? "")").decoded()
         #expect((first.jobs + second.jobs).map(\.id) == ids.sorted() && second.after == nil)
+        let other = try stopped[1].restarted()
+        try eventually("the dead letters") { (try? other.queue())?.dead == 3 }
+        #expect(try node.ask("GET /queues/q/dead").body.contains(#""damaged":true"#))
     }
 
     @Test func `a node without jobs is drained without a wait`() throws {
@@ -309,6 +313,9 @@ import Testing
             ("q/jobs", "\(job)\n{\"text\":\"b\",\"delay\":\"9000h\"}", 400, "No line was stored"),
             ("q/jobs", String(repeating: job + "\n", count: 5_000), 507, "--queue-bytes"),
             ("q/jobs", String(repeating: job + "\n", count: 10_001), 413, "10000 jobs"),
+            ("q/batch", #"{"jobs":[\#(job),{"text":"b","ttl":"0s"}]}"#, 400, "jobs[1]: ttl"),
+            ("q/batch", #"{"jobs":[\#(job),7]}"#, 400, "jobs[1]: "),
+            ("q/batch", #"{"jobs":[]}"#, 400, "no job"),
             ("q/jobs?attempts=0", job, 400, "attempts"),
             ("q/jobs", #"{"text":"a","attributes":{"a b":""}}"#, 400, "name of an attribute"),
             (
@@ -327,6 +334,8 @@ import Testing
             #expect(problem.status == status && problem.detail.contains(words), "\(problem.detail)")
         }
         #expect(try node.ask("GET /queues").decoded() == QueuesBody(queues: [], notKnown: []))
+        let batch = try node.ask("POST /queues/q/batch", body: #"{"jobs":[\#(job), \#(job)]}"#)
+        #expect(try batch.decoded(AddedJobsBody.self).ids.count == 2)
     }
 
     @Test func `a key adds its jobs once, also after a crash`() throws {

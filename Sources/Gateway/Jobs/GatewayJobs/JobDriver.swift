@@ -371,13 +371,3 @@ final class JobDriver: Sendable {
         }
     }
 }
-
-extension Task where Failure == Never {
-    /// `nil` after the timeout, because the driver's disk may hang; the task goes on.
-    @discardableResult
-    func value(within timeout: Duration) async -> Success? {
-        await Waiter.value(within: timeout) { finish in
-            Task<Void, Never> { finish(await value) }
-        }
-    }
-}

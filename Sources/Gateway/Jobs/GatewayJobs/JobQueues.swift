@@ -112,7 +112,7 @@ package final class JobQueues: NodeFeature {
 
     package func membersChanged() {
         driver?.membersChanged()
-        client.calls.membersChanged()
+        client.membersChanged()
     }
 
     /// Whether the node should hold queues, and cannot tell the other members.
@@ -313,5 +313,15 @@ private struct HandoverProgress {
         guard reported.map({ latest - $0 >= Self.reportPause }) ?? true else { return false }
         reported = latest
         return true
+    }
+}
+
+extension Task where Failure == Never {
+    /// `nil` after the timeout, because the driver's disk may hang; the task goes on.
+    @discardableResult
+    func value(within timeout: Duration) async -> Success? {
+        await Waiter.value(within: timeout) { finish in
+            Task<Void, Never> { finish(await value) }
+        }
     }
 }

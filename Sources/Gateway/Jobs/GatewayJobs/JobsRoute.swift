@@ -8,19 +8,23 @@ import JSONText
 import JobQueue
 import TextForms
 
-/// `POST /queues/{name}/jobs` adds one job, or one for each line: all of them, or none.
+/// `POST /queues/{name}/jobs` adds one job or one for each line; `/batch` those of a JSON array.
+///
+/// All of them are stored, or none.
 struct JobsRoute: Sendable {
     let client: QueueClient
 
     func add(to router: inout Router) {
         router.on(.post, "/queues/{name}/jobs", for: .send, handle: addJobs)
+        router.on(.post, "/queues/{name}/batch", for: .send, handle: addJobs)
     }
 
     private func addJobs(_ request: Request) throws(Problem) -> Handling {
+        let isBatch: Bool = request.path.hasSuffix("/batch")
         let queue = try request.queueName()
         let minCopies = try Self.minCopies(in: request.query)
         let key = try IdempotencyKey(request.fields)
-        let jobs: [NewJob] = try JobsRequest(request).jobs
+        let jobs: [NewJob] = try JobsRequest(request, isBatch: isBatch).jobs
         return .task(.holder(after: QueueBudget.copyLimit, isSafe: key != nil)) {
             () async throws(Problem) in
             let added = try await client.add(jobs, to: queue, key: key?.text, minCopies: minCopies)
@@ -65,7 +69,7 @@ private struct JobsRequest {
     private(set) var jobs: [NewJob] = []
     private var bytes: Int = 0
 
-    init(_ request: Request) throws(Problem) {
+    init(_ request: Request, isBatch: Bool) throws(Problem) {
         try request.query.allow("delay", "ttl", "attempts", "backoff", "minCopies")
         var shared = JobChoices()
         for name in Self.optionNames {
@@ -73,7 +77,10 @@ private struct JobsRequest {
         }
         try request.requireNoCoding()
         let type = request.fields["Content-Type"]?.part(before: ";").withoutOuterSpace.lowercased()
-        if type.map(BodyType.ofLines.contains) == true {
+        if isBatch {
+            try request.requireJSON()
+            try read(batch: request.body, shared)
+        } else if type.map(BodyType.ofLines.contains) == true {
             try read(lines: request.body, shared)
         } else if try BodyType(request, accepted: Self.accepted) == .bytes {
             try append(JobContent(request.body), shared)
@@ -112,6 +119,28 @@ private struct JobsRequest {
                 field: nil,
                 reason: "The body is empty; send a line for each job."
             )
+        }
+    }
+
+    private mutating func read(batch body: [UInt8], _ shared: JobChoices) throws(Problem) {
+        var reader = try JSONBodyReader(body)
+        var ranges: [Range<Int>] = []
+        while let name = try reader.nextName() {
+            guard name == "jobs" else { throw .unknownField(name, known: ["jobs"]) }
+            // One more is refused below, as too large.
+            ranges = try reader.objects(name, readingAtMost: QueueRequest.addLimit + 1)
+        }
+        guard !ranges.isEmpty else {
+            let reason: String = "The batch has no job; write {\"jobs\":[{\"text\":\"a\"}]}."
+            throw .invalidRequest(field: "jobs", reason: reason)
+        }
+        for (index, range) in ranges.enumerated() {
+            do throws(Problem) {
+                try reader.enterObject(in: range)
+                try read(from: &reader, shared)
+            } catch {
+                throw error.inElement(index, of: "jobs").adding("No job was stored.")
+            }
         }
     }
 
@@ -195,26 +224,12 @@ private struct JobsRequest {
 }
 
 extension JobChoices {
-    static let longestDelay: Duration = .seconds(365 * 86_400)
-
-    mutating func set(_ name: String, to text: String) throws(Problem) {
-        func duration(in range: ClosedRange<Duration>, like example: String) throws(Problem)
-            -> Duration
-        {
-            try .read(text, field: name, in: range, example: example)
-        }
+    fileprivate mutating func set(_ name: String, to text: String) throws(Problem) {
         switch name {
-        case "delay": delay = try duration(in: .zero...Self.longestDelay, like: "5m")
-        case "ttl": ttl = try duration(in: .seconds(1)...Self.longestDelay, like: "24h")
-        case "backoff": backoff = try duration(in: .zero ... .seconds(86_400), like: "10s")
-        default:
-            guard let number = Int(digits: text), (1...10_000).contains(number) else {
-                throw .invalidRequest(
-                    field: name,
-                    reason: "attempts must be a whole number from 1 to 10000."
-                )
-            }
-            attemptLimit = number
+        case "delay": delay = try QueueOption.delay.read(text)
+        case "ttl": ttl = try QueueOption.ttl.read(text)
+        case "backoff": backoff = try QueueOption.backoff.read(text)
+        default: attemptLimit = try QueueOption.attempts.read(text)
         }
     }
 }

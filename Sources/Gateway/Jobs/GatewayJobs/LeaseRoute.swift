@@ -56,7 +56,7 @@ struct LeaseRoute: Sendable {
         json.openObject()
         json.member("queue", queue)
         if let first = jobs.first {
-            let lease: Duration = first.duration ?? wanted ?? QueueSettings.standardLease
+            let lease: Duration = first.duration ?? wanted ?? QueueOption.lease.standard
             json.member("leaseSeconds", lease / .seconds(1))
         }
         json.key("jobs")
@@ -105,14 +105,7 @@ struct LeaseRoute: Sendable {
             try request.query.allow("begun")
             return try Self.response(await change(request) { tokens, _ in .giveBack(tokens) })
         }
-        let delay = try request.query.single("delay").map { text throws(Problem) in
-            try Duration.read(
-                text,
-                field: "delay",
-                in: .zero...JobChoices.longestDelay,
-                example: "5m"
-            )
-        }
+        let delay = try request.query.single("delay").map(QueueOption.delay.read)
         return try Self.response(
             await change(request, hasReport: true) { .release($0, delay: delay, $1) }
         )
@@ -176,7 +169,7 @@ struct LeaseRoute: Sendable {
     }
 
     private static func duration(in query: Query) throws(Problem) -> Duration? {
-        try query.single("lease").map(Duration.lease)
+        try query.single("lease").map(QueueOption.lease.read)
     }
 
     private func worker(in query: Query) throws(Problem) -> String {
@@ -186,11 +179,5 @@ struct LeaseRoute: Sendable {
             throw .invalidRequest(field: "worker", reason: reason)
         }
         return name
-    }
-}
-
-extension Duration {
-    static func lease(_ text: String) throws(Problem) -> Duration {
-        try .read(text, field: "lease", in: .seconds(1) ... .seconds(43_200), example: "30s")
     }
 }

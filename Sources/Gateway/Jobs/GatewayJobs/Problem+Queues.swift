@@ -8,6 +8,20 @@ import JobQueue
 
 /// Job queues.
 extension Problem {
+    init(_ failure: QueueFailure, in queue: String) {
+        self =
+            switch failure {
+            case .membersNotKnown: .membersNotKnown
+            case .noHolder: .noHolder
+            case .outdated(let member): .holderOutdated([member])
+            case .refused(let refusal, let limit, let member):
+                .refusal(refusal, limit: limit, of: queue, at: member)
+            case .unavailable(let members, let isSafe): .holderUnavailable(members, isSafe: isSafe)
+            case .stopping(let isSafe): .stopping(isSafe: isSafe)
+            case .copyMissing(let member, let hasKey): .copyMissing(at: member, hasKey: hasKey)
+            }
+    }
+
     static let noHolder = Problem(
         .serviceUnavailable,
         "no-holder",
@@ -134,6 +148,22 @@ extension Request {
             )
         }
         return name
+    }
+}
+
+extension QueueOption<Duration> {
+    func read(_ text: String) throws(Problem) -> Duration {
+        try .read(text, field: name, in: range, example: example)
+    }
+}
+
+extension QueueOption<Int> {
+    func read(_ text: String) throws(Problem) -> Int {
+        guard let number = Int(digits: text), range.contains(number) else {
+            let rule: String = "a whole number from \(range.lowerBound) to \(range.upperBound)"
+            throw .invalidRequest(field: name, reason: "\(name) must be \(rule).")
+        }
+        return number
     }
 }
 

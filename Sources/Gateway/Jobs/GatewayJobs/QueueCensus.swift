@@ -15,14 +15,17 @@ struct QueueCensus: Sendable {
     /// Empty for all queues.
     private let queue: String
     private(set) var answers = HolderAnswers()
+    private var unconfirmed: Set<String> = []
 
     init(of queue: String, by client: QueueClient) {
         self.queue = queue
         self.client = client
     }
 
-    /// The members that may have jobs, and are away or have missed a round.
-    var notKnown: [String] { answers.missed.union(client.directory.view?.absent ?? []).sorted() }
+    /// The members that may have jobs, and are away, or have missed a round or the end of a job.
+    var notKnown: [String] {
+        unconfirmed.union(answers.missed).union(client.directory.view?.absent ?? []).sorted()
+    }
 
     var members: [String] {
         get throws(Problem) { answers.worthAsking(try client.view().present) }
@@ -56,6 +59,11 @@ struct QueueCensus: Sendable {
         let steering: JobSteering = try await carryOut(JobSteering(ids, by: action))
         guard steering.open.isEmpty else { throw .holderUnavailable(notKnown) }
         return ids.filter { !steering.changed.contains($0) }
+    }
+
+    /// Waits until the jobs that were cancelled, discarded or purged can run nowhere.
+    mutating func confirmEnds() async throws(Problem) {
+        unconfirmed = try await carryOut(EndConfirmation()).unconfirmed
     }
 
     @discardableResult
@@ -93,7 +101,10 @@ struct QueueCensus: Sendable {
     mutating func countAll() async throws(Problem) -> QueuesBody {
         let replies: [String: QueueReply] = try await askAll(.count)
         let queues: [QueueBody] = Self.sum(replies, try client.view(), including: queue).queues
-        return QueuesBody(queues: queues, notKnown: notKnown)
+        return QueuesBody(
+            queues: queues,
+            notKnown: QueueCounts(replies).outdated.union(notKnown).sorted()
+        )
     }
 
     mutating func count() async throws(Problem) -> QueueBody {
@@ -114,14 +125,10 @@ struct QueueCensus: Sendable {
         var queues: [String: QueueBody] = name.isEmpty ? [:] : [name: QueueBody(name: name)]
         var limits: [String: Int] = [:]
         var settings: [String: StoredSettings] = [:]
-        for (member, reply) in replies {
-            guard case .counts(let counts, let limit) = reply else { continue }
-            limits[member] = limit
-            for count in counts where QueueName.isValid(count.queue) {
-                queues[count.queue, default: QueueBody(name: count.queue)]
-                    .add(count.without(jobsOf: replies.keys.contains))
-                settings[count.queue] = StoredSettings.later(settings[count.queue], count.settings)
-            }
+        for case (let member, .counts(_, let limit)) in replies { limits[member] = limit }
+        for count in QueueCounts(replies).parts where QueueName.isValid(count.queue) {
+            queues[count.queue, default: QueueBody(name: count.queue)].add(count)
+            settings[count.queue] = StoredSettings.later(settings[count.queue], count.settings)
         }
         let bodies = queues.values.sorted { $0.name < $1.name }.compactMap {
             counted -> QueueBody? in

@@ -7,6 +7,7 @@ package import GatewayRequests
 package import JobQueue
 import Memberlist
 import Reactor
+import WireSecurity
 
 /// What this node's clients do with a queue, whether they speak the HTTP API or SQS.
 package final class QueueClient: Sendable {
@@ -20,30 +21,26 @@ package final class QueueClient: Sendable {
 
     /// `nil` if this node has no disk for jobs.
     let driver: JobDriver?
-    private let search: HolderSearch
-    private let adder: JobAdder
-    private let changer: LeaseChanger
-    private let workers: PollDriver
+    let access: NodeAccess
+    let directory: HolderDirectory
+    let added = RecentlyUsedQueues()
+    private let requester: RequesterDriver
 
     init(_ access: NodeAccess, _ directory: HolderDirectory, _ driver: JobDriver?) {
+        self.access = access
+        self.directory = directory
         self.driver = driver
-        search = HolderSearch(
-            access: access,
-            directory: directory,
-            calls: HolderCalls(access, directory, driver)
-        )
-        adder = JobAdder(search)
-        changer = LeaseChanger(search)
-        workers = PollDriver(LeaseSource(search, changer))
+        requester = RequesterDriver(access, directory, holder: driver)
     }
 
-    var access: NodeAccess { search.access }
-    var directory: HolderDirectory { search.directory }
-    var calls: HolderCalls { search.calls }
-    var added: RecentlyUsedQueues { search.added }
     package var localName: String { access.roster.localName }
 
-    func view() throws(Problem) -> HolderDirectory.View { try search.view() }
+    func view() throws(Problem) -> HolderDirectory.View {
+        guard let view = directory.view else { throw .membersNotKnown }
+        return view
+    }
+
+    func membersChanged() { requester.membersChanged() }
 
     /// Refuses what a member of an earlier release would lose if it became a holder.
     func requireUpgrade(to form: JobForm = .second) throws(Problem) {
@@ -56,39 +53,81 @@ package final class QueueClient: Sendable {
     /// Gives the jobs their ids, and stores all of them or none.
     ///
     /// - `key`: makes a repetition store nothing.
-    package func add(_ jobs: [NewJob], to queue: String, key: String?, minCopies: Int = 1)
+    package func add(_ jobs: consuming [NewJob], to queue: String, key: String?, minCopies: Int = 1)
         async throws(Problem) -> (ids: [Job.ID], copies: Int, isRepeated: Bool)
     {
         let form: JobForm = QueueRequest(.add(jobs, minCopies: minCopies), in: queue).leastForm
         if form > .first { try requireUpgrade(to: form) }
-        return try await adder.add(jobs, to: queue, key: key, minCopies: minCopies)
+        if let key { jobs.number(Self.ids(of: jobs, in: queue, key: key)[...]) }
+        defer { added.note(queue) }
+        let result = try await ask(.add(jobs, minCopies: minCopies), in: queue)
+        guard case .added(let ids, let copies, let isRepeated) = result else {
+            throw .holderUnavailable([], isSafe: key != nil)
+        }
+        return (ids, copies, isRepeated)
+    }
+
+    private static func ids(of jobs: [NewJob], in queue: String, key: String) -> [Job.ID] {
+        var payloads: [UInt8] = []
+        for job in jobs {
+            withUnsafeBytes(of: UInt32(job.content.payload.count).bigEndian) { payloads += $0 }
+            payloads += job.content.payload
+        }
+        return JobIDs.keyed(
+            jobs.count,
+            key: ContentHash.sha256(Array("\(queue) \(key)".utf8)),
+            payloads: ContentHash.sha256(payloads),
+            for: queue
+        )
     }
 
     /// Waits for jobs; returns none after the wait.
     package func lease(_ demand: JobDemand, from queue: String) async throws(Problem)
         -> [JobRequests.Leased]
     {
-        guard !access.node.readiness.isLeaving else { throw .stopping() }
-        return try await workers.lease(demand, from: queue)
+        guard !Task.isCancelled, case .leased(let jobs) = try await ask(.lease(demand), in: queue)
+        else { return [] }
+        return jobs
     }
 
     /// Acknowledges, extends, releases or gives back; returns the tokens that are outdated.
     package func change(_ action: QueueRequest.Action, in queue: String) async throws(Problem)
         -> [LeaseToken]
     {
-        try await changer.change(action, in: queue)
+        guard case .changed(let outdated) = try await ask(.change(action), in: queue) else {
+            throw .holderUnavailable([])
+        }
+        return outdated
     }
 
     /// Ends leases that have reached no worker, so that their jobs lose no time and no attempt.
     package func giveBack(_ tokens: [LeaseToken], to queue: String) {
-        changer.giveBack(tokens, to: queue)
+        requester.giveBack(tokens, to: queue)
     }
 
     /// Ends the waits of workers; their further requests get only the jobs that are there.
-    func endWaits() { workers.endWaits() }
+    func endWaits() { requester.endWaits() }
 
     /// Whether no call may still bring jobs, and no job is being given back.
-    var hasFinishedLeases: Bool { workers.isIdle && !changer.isGivingBack }
+    var hasFinishedLeases: Bool { requester.hasFinishedLeases }
+
+    /// `nil` if the task is cancelled first.
+    private func ask(_ request: ClientRequest, in queue: String) async throws(Problem)
+        -> ClientResult?
+    {
+        let result: ClientResult? = await requester.ask(request, in: queue)
+        if case .failed(let failure) = result { throw Problem(failure, in: queue) }
+        return result
+    }
+
+    private func askHolder(_ action: QueueRequest.Action, in queue: String) async throws(Problem)
+        -> (reply: QueueReply, member: String)
+    {
+        guard case .answered(let answer) = try await ask(.other(action), in: queue) else {
+            throw .holderUnavailable([])
+        }
+        return (answer.reply, answer.member)
+    }
 
     // MARK: Operators
 
@@ -101,7 +140,7 @@ package final class QueueClient: Sendable {
         }
         var change: SettingsChange? = change
         for _ in 0..<Self.revisionAttempts {
-            switch try await search.ask(QueueRequest(.settings(change), in: queue)) {
+            switch try await askHolder(.settings(change), in: queue) {
             case (.settings(let values, let copies), _): return (values, copies, change?.revision)
             // Another node's clock is ahead, or its change has come in between.
             case (.superseded(let revision), _):
@@ -123,7 +162,7 @@ package final class QueueClient: Sendable {
         {
             return (known.values, true)
         }
-        _ = try await search.ask(QueueRequest(.add([], minCopies: 1), in: queue))
+        _ = try await askHolder(.add([], minCopies: 1), in: queue)
         return (nil, false)
     }
 
@@ -151,6 +190,7 @@ package final class QueueClient: Sendable {
         let age: Duration = .microseconds(max(0, WallClock.microseconds - (cutoff + 1) * 1_000))
         var census = QueueCensus(of: queue, by: self)
         let purge = try await census.carryOut(QueuePurge(states, addedBy: now - age, at: now))
+        if !purge.hasMore { try await census.confirmEnds() }
         var body = PurgedJobsBody(queue: queue)
         body.deleted = purge.deleted
         body.more = purge.hasMore

@@ -65,7 +65,7 @@ struct QueuesRoute: Sendable {
                 diedAt: clock.text(.origin - letter.age),
                 payload: letter.content?.payload ?? []
             )
-            job.givenUp = letter.history.isGivenUp ? true : nil
+            job.givenUp = letter.history.isGivenUp && !letter.history.isLost ? true : nil
             job.damaged = letter.content == nil ? true : nil
             job.addedAt = letter.history.added.map(clock.text)
             job.attributes = letter.content?.shownAttributes
@@ -109,6 +109,7 @@ struct QueuesRoute: Sendable {
                 if .now >= deadline { body.after = last.jobText }
             }
         }
+        if isDiscarded { try await census.confirmEnds() }
         body.left = try await census.count().dead
         body.notKnown = census.notKnown
         return Response(json: body)

@@ -50,6 +50,13 @@ struct SettingsRoute: Sendable {
         var body = QueueSettingsBody(values ?? QueueSettings())
         body.copies = change == nil ? nil : copies
         body.notKnown = unreached.union(census.notKnown).sorted()
+        body.defaults = QueueDefaultsBody(
+            lease: QueueOption.lease.standard.text,
+            delay: QueueOption.delay.standard.text,
+            ttl: QueueOption.ttl.standard.text,
+            attempts: QueueOption.attempts.standard,
+            backoff: QueueOption.backoff.standard.text
+        )
         return Response(json: body)
     }
 
@@ -68,32 +75,15 @@ struct SettingsRoute: Sendable {
             let json: [UInt8] = try reader.compactValue()
             let spelling = String(decoding: json, as: UTF8.self)
             guard spelling != "null" else { continue }
-            var value = JSONReader(json)
-            switch field {
-            case .paused:
-                guard let isPaused = Bool(spelling) else {
-                    throw .invalidRequest(field: name, reason: "paused must be true or false.")
-                }
+            if let option = QueueOption.all.first(where: { $0.field == field }) {
+                var value = JSONReader(json)
+                values[keyPath: option.place] = try option.read((try? value.string()) ?? "")
+            } else if field == .attempts {
+                values.defaults.attemptLimit = try QueueOption.attempts.read(spelling)
+            } else if let isPaused = Bool(spelling) {
                 values.isPaused = isPaused
-            case .attempts: try values.defaults.set(name, to: spelling)
-            case .lease: values.lease = try .lease((try? value.string()) ?? "")
-            case .sqsWait:
-                let text: String = (try? value.string()) ?? ""
-                values.sqsWait = try .read(
-                    text,
-                    field: name,
-                    in: .zero ... .seconds(20),
-                    example: "20s"
-                )
-            case .maxWait:
-                values.maxWait = try .read(
-                    (try? value.string()) ?? "",
-                    field: name,
-                    in: .seconds(1) ... .seconds(365 * 86_400),
-                    example: "1h"
-                )
-            case .delay, .ttl, .backoff:
-                try values.defaults.set(name, to: (try? value.string()) ?? "")
+            } else {
+                throw .invalidRequest(field: name, reason: "paused must be true or false.")
             }
         }
         var change = SettingsChange(values, revision: QueueClient.nextRevision)

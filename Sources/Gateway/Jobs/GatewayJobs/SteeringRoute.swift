@@ -37,6 +37,7 @@ struct SteeringRoute: Sendable {
         let ids: [Job.ID] = try Self.ids(in: request, of: queue)
         var census = QueueCensus(of: queue, by: client)
         let unknown: [Job.ID] = try await census.steer(ids, by: action)
+        if case .cancel = action([]) { try await census.confirmEnds() }
         return Response(
             json: SteeredJobsBody(
                 queue: queue,

@@ -17,16 +17,20 @@ struct ControlRun {
     }
 
     private(set) var control: any QueueControl
+    /// Set if the control ends jobs; it begins when that has ended.
+    private var confirmation: EndConfirmation?
+    private var isConfirming: Bool = false
     private(set) var answers = HolderAnswers()
     private let queue: String
     private let entrance: Int
-    /// The members that have yet to answer, by the numbers of their errands.
-    private var open: [Int: String] = [:]
+    /// The members that have yet to answer, by the tickets of their calls.
+    private var open: [Requester.Ticket: String] = [:]
     private var next: RoundOfCalls?
     /// When the present round has begun, or the next one begins.
     private var start: Instant = .origin
 
-    init(_ control: any QueueControl, of queue: String, at entrance: Int) {
+    init(_ control: any QueueControl, of queue: String, at entrance: Int, endsJobs: Bool) {
+        confirmation = endsJobs ? EndConfirmation() : nil
         self.control = control
         self.queue = queue
         self.entrance = entrance
@@ -36,13 +40,17 @@ struct ControlRun {
     func isPlain(in cluster: QueueCluster) -> Bool {
         answers.missed.isEmpty && (control as? JobSteering)?.open.isEmpty != false
             && (control as? SettingsNotice)?.unreached.isEmpty != false
+            && confirmation?.unconfirmed.isEmpty != false
             && !cluster.nodes[entrance].view.values.contains { $0.holderState == .away }
     }
 
-    mutating func take(_ end: QueueErrands.Result) {
-        guard let member = open.removeValue(forKey: end.errand) else { return }
-        answers.note(end.reply, of: member, after: end.time - start)
-        if open.isEmpty { control.take(answers) }
+    mutating func take(_ end: ClientLedger.Result) {
+        guard let member = open.removeValue(forKey: end.ticket) else { return }
+        let reply: QueueReply? =
+            if case .answered(let answer) = end.value { answer.reply } else { nil }
+        answers.note(reply, of: member, after: end.time - start)
+        guard open.isEmpty else { return }
+        if isConfirming { confirmation?.take(answers) } else { control.take(answers) }
     }
 
     /// Returns false when the control has ended.
@@ -51,7 +59,12 @@ struct ControlRun {
         if next == nil {
             let present: [String] = cluster.nodes[entrance].view
                 .filter { $1.holderState != .away }.keys.sorted()
-            next = control.nextRound(among: answers.worthAsking(present), at: cluster.now)
+            let members: [String] = answers.worthAsking(present)
+            if !isConfirming { next = control.nextRound(among: members, at: cluster.now) }
+            if next == nil {
+                isConfirming = true
+                next = confirmation?.nextRound(among: members, at: cluster.now)
+            }
             start = cluster.now + (next?.pause ?? .zero)
         }
         guard let round = next, start <= cluster.now else { return next != nil }
@@ -59,14 +72,15 @@ struct ControlRun {
         start = cluster.now
         answers.beginRound()
         for (member, action) in round.actions.sorted(by: { $0.key < $1.key }) {
-            let number: Int = QueueErrands.begin(
-                QueueRequest(action, in: queue),
-                at: entrance,
-                to: member,
-                within: control.timeout,
-                in: &cluster
-            )
-            open[number] = member
+            guard let index = cluster.index(of: member) else { continue }
+            let request = QueueRequest(action, in: queue)
+            let timeout: Duration = isConfirming ? QueueBudget.round : control.timeout
+            // An earlier release misses a request that it cannot read.
+            guard cluster.nodes[index].form >= request.leastForm else {
+                answers.note(nil, of: member, after: .zero)
+                continue
+            }
+            open[cluster.call(index, request, from: entrance, within: timeout)] = member
         }
         return true
     }

@@ -20,13 +20,14 @@ package struct ControlScenario {
         case discard
         case purge(Instant)
         case pause(isPaused: Bool)
-        case count
+        /// With the jobs that were on a disk at its start.
+        case count(Set<Job.ID>)
         /// Makes jobs run sooner, which breaks no promise.
         case other
     }
 
     private enum Purpose {
-        case add([Job.ID])
+        case add(at: Instant)
         case lease(at: Int)
         case settings(isPaused: Bool, revision: UInt64)
     }
@@ -38,7 +39,7 @@ package struct ControlScenario {
     private var cluster: QueueCluster
     private var result = Result()
     private var story: String = ""
-    private var purposes: [Int: Purpose] = [:]
+    private var purposes: [Requester.Ticket: Purpose] = [:]
     private var leasing: Set<Int> = []
     /// The node of the senders and the operator.
     private var entrance: Int = 0
@@ -50,19 +51,25 @@ package struct ControlScenario {
     /// When each job was sent, and when it was confirmed.
     private var sent: [Job.ID: Instant] = [:]
     private var confirmed: [Job.ID: Instant] = [:]
+    /// The same jobs, in their order.
+    private var ids: [Job.ID] = []
     private var owed: Set<Job.ID> = []
+    private var started: Set<Job.ID> = []
+    /// The jobs that were sent by then may have been purged.
+    private var purgedBy: Instant = .origin
     /// From when a job must not start.
     private var ended: [Job.ID: Instant] = [:]
 
     package static func run(seed: UInt64) -> Result {
         var scenario = ControlScenario(cluster: QueueCluster(nodes: 5, seed: seed))
+        scenario.cluster.mixForms()
         return scenario.run()
     }
 
     private mutating func below(_ count: Int) -> Int { cluster.chance.index(below: count) }
 
     /// Such a job becomes a dead letter at its first attempt, and so may outlast a purge.
-    private static func fails(_ id: Job.ID) -> Bool { id % 7 == 0 }
+    private static func fails(_ id: Job.ID) -> Bool { id / JobSeries.step % 7 == 0 }
 
     private mutating func run() -> Result {
         cluster.lag = .milliseconds(1_500)
@@ -97,6 +104,7 @@ package struct ControlScenario {
             passSecond(isBusy: true)
         }
         finish()
+        result.violations += cluster.clients.violations.sorted()
         return result
     }
 
@@ -113,54 +121,58 @@ package struct ControlScenario {
             if isBusy, tick % 10 == 3 { add(1, delayedUpTo: 20) }
             if isBusy, present == nil, !isChangingSettings, below(60) == 0 { beginControl() }
             for index in cluster.serving where tick % 10 == 0 && leasing.insert(index).inserted {
-                let lease = QueueRequest.Action.lease(
+                let demand = JobDemand(
                     limit: 5,
                     duration: .seconds(20),
                     wait: .seconds(5),
                     worker: "w"
                 )
-                purposes[ask(lease, at: index)] = .lease(at: index)
+                purposes[ask(.lease(demand), at: index)] = .lease(at: index)
             }
             cluster.run(for: Self.tick)
-            for end in exchange(&cluster.errands.results, with: []) { take(end) }
+            for end in exchange(&cluster.clients.results, with: []) { take(end) }
             guard case (let order, var run)? = present.take() else { continue }
             if run.advance(in: &cluster) { present = (order, run) } else { conclude(order, run) }
         }
     }
 
     @discardableResult
-    private mutating func ask(_ action: QueueRequest.Action, at index: Int) -> Int {
-        QueueErrands.begin(QueueRequest(action, in: Self.queue), at: index, in: &cluster)
+    private mutating func ask(_ request: ClientRequest, at index: Int) -> Requester.Ticket {
+        cluster.ask(request, in: Self.queue, at: index)
     }
 
     // MARK: Senders and workers
 
     private mutating func add(_ count: Int, delayedUpTo seconds: Int) {
-        let ids: [Job.ID] = (1...count).map { JobSeries(0)[sent.count + $0] }
         var jobs: [NewJob] = []
         var choices = JobChoices()
         choices.backoff = .zero
-        for id in ids {
+        for _ in 0..<count {
             // Neighbours with the same delay form a series.
             if jobs.isEmpty || below(2) == 0 { choices.delay = .seconds(below(seconds)) }
-            jobs.append(NewJob(id: id, choices, JobContent([])))
-            sent[id] = cluster.now
+            jobs.append(cluster.clients.job(choices))
         }
-        owed.formUnion(ids)
-        purposes[ask(.add(jobs, minCopies: 1), at: entrance)] = .add(ids)
+        purposes[ask(.add(jobs, minCopies: 1), at: entrance)] = .add(at: cluster.now)
     }
 
-    private mutating func take(_ end: QueueErrands.Result) {
-        switch (purposes.removeValue(forKey: end.errand), end.reply) {
-        case (.add(let ids), .added): for id in ids { confirmed[id] = end.time }
-        case (.add(let ids), _): owed.subtract(ids)
+    private mutating func take(_ end: ClientLedger.Result) {
+        switch (purposes.removeValue(forKey: end.ticket), end.value) {
+        case (.add(let time), .added(let added, _, _)):
+            ids += added
+            for id in added {
+                sent[id] = time
+                confirmed[id] = end.time
+                if time > purgedBy, !started.contains(id) { owed.insert(id) }
+            }
+        case (.add, _): break
         case (.lease(let index), let reply):
             leasing.remove(index)
             guard case .leased(let jobs) = reply else { return }
             for job in jobs { start(job.token, leasedAt: end.sent, through: index) }
         case (.settings(let isPaused, let revision), let reply):
             isChangingSettings = false
-            guard case .settings(let values, _) = reply else { return }
+            guard case .answered(let answer) = reply, case .settings(let values, _) = answer.reply
+            else { return }
             let stored = StoredSettings(values, revision: revision)
             begin(.pause(isPaused: isPaused), SettingsNotice(stored, at: cluster.now))
         case (nil, _): present?.run.take(end)
@@ -169,22 +181,23 @@ package struct ControlScenario {
 
     private mutating func start(_ token: LeaseToken, leasedAt time: Instant, through index: Int) {
         owed.remove(token.job)
+        started.insert(token.job)
         if ended[token.job] ?? .distantFuture < time { note("the ended job \(token.job) started") }
         if pausedSince ?? .distantFuture < time { note("a job of the paused queue started") }
         // Some workers die with their job.
         guard below(10) > 0 else { return }
         let failure = FailureReport(isFinal: true)
-        ask(
-            Self.fails(token.job) ? .release([token], delay: nil, failure) : .acknowledge([token]),
-            at: index
-        )
+        let change: QueueRequest.Action =
+            Self.fails(token.job) ? .release([token], delay: nil, failure) : .acknowledge([token])
+        ask(.change(change), at: index)
     }
 
     // MARK: The operator
 
     private mutating func beginControl() {
-        let ids: [Job.ID] = Set((0..<20).map { _ in Job.ID(1 + below(sent.count)) })
-            .filter { confirmed[$0] != nil }.sorted()
+        let places: [Int] = (0..<20).map { _ in below(max(1, self.ids.count)) }
+        let ids: [Job.ID] = Set(places.filter(self.ids.indices.contains).map { self.ids[$0] })
+            .sorted()
         switch below(14) {
         case 0, 1, 2:
             owed.subtract(ids)
@@ -195,12 +208,17 @@ package struct ControlScenario {
         case 8: begin(.other, JobSteering(ids) { .endDead($0, isDiscarded: false) })
         case 9: begin(.other, JobSteering(ids) { .run($0) })
         case 10: begin(.other, JobSteering(ids) { .free($0) })
-        default: begin(.count, ControlRun.Count())
+        default: begin(.count(stored), ControlRun.Count())
         }
     }
 
     private mutating func begin(_ order: Order, _ control: any QueueControl) {
-        present = (order, ControlRun(control, of: Self.queue, at: entrance))
+        let endsJobs: Bool =
+            switch order {
+            case .cancel, .discard, .purge: true
+            case .pause, .count, .other: false
+            }
+        present = (order, ControlRun(control, of: Self.queue, at: entrance, endsJobs: endsJobs))
     }
 
     private mutating func purge(addedBy moment: Instant) {
@@ -219,7 +237,7 @@ package struct ControlScenario {
         mayBePaused = true
         pausedSince = nil
         isChangingSettings = true
-        purposes[ask(.settings(change), at: entrance)] =
+        purposes[ask(.other(.settings(change)), at: entrance)] =
             .settings(isPaused: isPaused, revision: revision)
     }
 
@@ -231,7 +249,8 @@ package struct ControlScenario {
         case .cancel(let ids): gone = ids
         case .discard: gone = (run.control as? JobSteering)?.changed.sorted() ?? []
         case .purge(let moment):
-            owed = owed.filter { sent[$0] ?? .origin > moment + QueuePurge.tolerance }
+            purgedBy = moment + QueuePurge.tolerance
+            owed = owed.filter { sent[$0] ?? .origin > purgedBy }
             guard (run.control as? QueuePurge)?.hasMore != true else {
                 return purge(addedBy: moment)
             }
@@ -239,24 +258,24 @@ package struct ControlScenario {
         case .pause(let isPaused):
             mayBePaused = isPaused
             if isPaused, isPlain { pausedSince = cluster.now }
-        case .count: check(run.answers.replies)
+        case .count(let earlier): check(run.answers.replies, against: earlier.union(stored).count)
         case .other: break
         }
         for id in gone where isPlain && ended[id] == nil { ended[id] = cluster.now }
     }
 
-    /// No more jobs may be counted than any disk has; a count also sees jobs that end meanwhile.
-    private mutating func check(_ replies: [String: QueueReply]) {
-        var counted: Int = 0
-        for case .counts(let counts, _) in replies.values {
-            for part in counts.map({ $0.without(jobsOf: replies.keys.contains) }) {
-                counted += part.waiting + part.running + part.delayed + part.dead
-            }
+    private var stored: Set<Job.ID> {
+        cluster.nodes.reduce(into: []) {
+            $0.formUnion($1.disk.all.filter { $1.endedAt == nil }.keys)
         }
-        let stored: Set<Job.ID> = cluster.nodes.reduce(into: []) { ids, node in
-            ids.formUnion(node.disk.all.filter { $1.endedAt == nil }.keys)
-        }
-        if counted > stored.count + 40 { note("\(counted) of \(stored.count) jobs were counted") }
+    }
+
+    /// The members do not count at one instant, so both may count a job that moves meanwhile.
+    private mutating func check(_ replies: [String: QueueReply], against stored: Int) {
+        // A member of 0.6.0 cannot say which jobs it has counted for another.
+        guard cluster.nodes.allSatisfy({ $0.form == .third }) else { return }
+        let counted: Int = QueueCounts(replies).parts.reduce(0) { $0 + $1.jobs }
+        if counted > stored + 40 { note("\(counted) of \(stored) jobs were counted") }
     }
 
     private mutating func note(_ violation: String) {

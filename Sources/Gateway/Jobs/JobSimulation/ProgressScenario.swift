@@ -14,6 +14,7 @@ struct ProgressScenario {
         case acknowledge(LeaseToken)
         case reuseKey
         case prepare
+        case addTimed
     }
 
     private static let queue: String = "orders"
@@ -31,7 +32,7 @@ struct ProgressScenario {
 
     private var cluster: QueueCluster
     private var result = QueueScenario.Result()
-    private var purposes: [Int: Purpose] = [:]
+    private var purposes: [Requester.Ticket: Purpose] = [:]
     private var entrances: [Int] = []
     private var victim: Int = -1
     private var lastNumber: Int = 0
@@ -48,10 +49,10 @@ struct ProgressScenario {
 
     /// The cluster must have five nodes.
     static func run(on cluster: QueueCluster)
-        -> (result: QueueScenario.Result, history: [QueueErrands.Result])
+        -> (result: QueueScenario.Result, history: [ClientLedger.Result])
     {
         var scenario = ProgressScenario(cluster: cluster)
-        return (scenario.run(), scenario.cluster.errands.history)
+        return (scenario.run(), scenario.cluster.clients.history)
     }
 
     private mutating func below(_ count: Int) -> Int { cluster.chance.index(below: count) }
@@ -81,6 +82,7 @@ struct ProgressScenario {
         if hasSlowLink { cluster.pageSize = 40 }
         play(change, of: changed, fault)
         finish()
+        result.violations += cluster.clients.violations.sorted()
         result.calls = cluster.calls
         result.jobs = lastNumber
         return result
@@ -93,20 +95,17 @@ struct ProgressScenario {
         settings.isPaused = true
         var change = SettingsChange(settings, revision: 1)
         change.fields = [.paused]
-        ask(.settings(change), in: Self.paused, for: .prepare)
+        ask(.other(.settings(change)), in: Self.paused, for: .prepare)
         ask(.add([job()], minCopies: 2), in: Self.paused, for: .prepare)
-        let key = NewJob(id: Self.keyed, JobChoices(), JobContent([]))
-        ask(
-            .add([key] + (0..<backlog).map { _ in job(delay: 100_000) }, minCopies: 2),
-            for: .prepare
-        )
+        let key: NewJob = cluster.clients.job(id: Self.keyed)
+        ask(.add([key], minCopies: 2), for: .prepare)
+        ask(.add((0..<backlog).map { _ in job(delay: 100_000) }, minCopies: 2), for: .prepare)
         cluster.run(for: .seconds(2))
-        ask(.cancel([Self.keyed]), for: .prepare)
+        ask(.other(.cancel([Self.keyed])), for: .prepare)
         let timed: [NewJob] = (0..<Self.seconds).map { job(delay: $0 / 2 * 2 + 3) }
-        earlier = Set(timed.map(\.id))
-        owed = earlier
-        ask(.add(timed, minCopies: 2), for: .prepare)
+        ask(.add(timed, minCopies: 2), for: .addTimed)
         cluster.run(for: .seconds(2))
+        takeResults()
         // From here on a call carries few jobs, as if there were thousands for each of these.
         cluster.pageSize = 4
         lastConfirmed = cluster.now
@@ -129,7 +128,7 @@ struct ProgressScenario {
             if tick == start + length { HostFault.endAll(in: &cluster) }
             if tick % 2 == 0 { ask(.add([job()], minCopies: 1), for: .add) }
             if tick % 8 == 0 {
-                let reused = NewJob(id: Self.keyed | 1 << 40, JobChoices(), JobContent([1]))
+                let reused: NewJob = cluster.clients.job(id: Self.keyed | 1 << 40)
                 ask(.add([reused], minCopies: 1), for: .reuseKey)
             }
             work()
@@ -169,16 +168,24 @@ struct ProgressScenario {
                 if case .lease(isPaused) = $0 { true } else { false }
             }
             guard waiting < (isPaused ? 1 : 2) else { continue }
-            let lease = QueueRequest.Action.lease(
+            let demand = JobDemand(
                 limit: 10,
                 duration: .seconds(20),
                 wait: .seconds(20),
                 worker: "w"
             )
-            ask(lease, in: isPaused ? Self.paused : Self.queue, for: .lease(isPaused: isPaused))
+            ask(
+                .lease(demand),
+                in: isPaused ? Self.paused : Self.queue,
+                for: .lease(isPaused: isPaused)
+            )
         }
         cluster.run(for: Self.tick)
-        for end in exchange(&cluster.errands.results, with: []) { take(end) }
+        takeResults()
+    }
+
+    private mutating func takeResults() {
+        for end in exchange(&cluster.clients.results, with: []) { take(end) }
     }
 
     private mutating func job(delay: Int = 0) -> NewJob {
@@ -186,27 +193,29 @@ struct ProgressScenario {
         var choices = JobChoices()
         choices.delay = .seconds(delay)
         choices.backoff = .zero
-        let id: Job.ID = JobSeries(0)[lastNumber]
-        return NewJob(id: id, choices, QueueClients.content(of: id))
+        return cluster.clients.job(choices)
     }
 
     private mutating func ask(
-        _ action: QueueRequest.Action,
+        _ request: ClientRequest,
         in queue: String = Self.queue,
         for purpose: Purpose
     ) {
         let entrance: Int = entrances[below(entrances.count)]
-        purposes[QueueErrands.begin(QueueRequest(action, in: queue), at: entrance, in: &cluster)] =
-            purpose
+        purposes[cluster.ask(request, in: queue, at: entrance)] = purpose
     }
 
-    private mutating func take(_ end: QueueErrands.Result) {
-        switch (purposes.removeValue(forKey: end.errand), end.reply) {
-        case (.add, .added(2, _)): lastConfirmed = end.time
+    private mutating func take(_ end: ClientLedger.Result) {
+        switch (purposes.removeValue(forKey: end.ticket), end.value) {
+        case (.addTimed, .added(let ids, _, _)):
+            earlier = Set(ids)
+            owed = earlier
+        case (.add, .added(_, 2, _)): lastConfirmed = end.time
         case (.lease(let isPaused), .leased(let jobs)):
             if isPaused, !jobs.isEmpty { note("a job of the paused queue was leased") }
             for job in jobs where !isPaused { run(job, leased: end) }
-        case (.acknowledge(let token), nil): ask(.acknowledge([token]), for: .acknowledge(token))
+        case (.acknowledge(let token), .failed):
+            ask(.change(.acknowledge([token])), for: .acknowledge(token))
         case (.acknowledge(let token), _):
             owed.remove(token.job)
             if end.member != victim {
@@ -217,12 +226,9 @@ struct ProgressScenario {
         }
     }
 
-    private mutating func run(_ job: JobRequests.Leased, leased end: QueueErrands.Result) {
+    private mutating func run(_ job: JobRequests.Leased, leased end: ClientLedger.Result) {
         let id: Job.ID = job.token.job
         if earlier.contains(id) { lastLeased = end.time }
-        if job.content.payload != QueueClients.content(of: id).payload, !id.hasKey {
-            note("a worker got a wrong payload")
-        }
         // A member whose link is slow hears late, so it may repeat a job as one that is cut off.
         if let time = acknowledged[id], time + QueueBudget.step < end.sent {
             result.duplicates += 1
@@ -230,7 +236,7 @@ struct ProgressScenario {
                 note("a finished job ran again")
             }
         }
-        ask(.acknowledge([job.token]), for: .acknowledge(job.token))
+        ask(.change(.acknowledge([job.token])), for: .acknowledge(job.token))
     }
 
     private mutating func note(_ violation: String) {

@@ -5,7 +5,7 @@ import JobQueue
 
 /// The senders, workers and operator of a simulated cluster, and what they have been told.
 ///
-/// Each request goes through a random node.
+/// The requests of one second go through one random node, and so share calls.
 struct QueueClients {
     /// The jobs that a worker has.
     private struct Work {
@@ -19,8 +19,8 @@ struct QueueClients {
 
     /// Why a request was made.
     private enum Purpose {
-        case add([Job.ID])
-        case lease(from: String)
+        case add
+        case lease(from: String, at: Int)
         case extend([LeaseToken])
         case end([LeaseToken])
         case operate
@@ -29,9 +29,7 @@ struct QueueClients {
     private static let queues: [String] = ["mail", "orders"]
     private static let leaseTime: Duration = .seconds(30)
 
-    /// The jobs that were sent.
-    private(set) var sent: Set<Job.ID> = []
-    /// Those whose sender was told that they are stored.
+    /// The jobs whose sender was told that they are stored.
     private(set) var added: Set<Job.ID> = []
     /// Those whose sender was told of two copies.
     private(set) var confirmed: Set<Job.ID> = []
@@ -39,66 +37,84 @@ struct QueueClients {
     private(set) var finished: Set<Job.ID> = []
     /// Leases of a job that another worker had, or that a worker has completed.
     private(set) var duplicates: Int = 0
-    private(set) var wrongPayloads: Int = 0
+    /// The dead letters that said that they had no good copy.
+    private(set) var lost: Set<Job.ID> = []
     /// About the jobs that workers have at once.
     var workers: Int = 3
     var isSending: Bool = true
 
     private var completed: Set<Job.ID> = []
     private var working: [Work] = []
-    private var purposes: [Int: Purpose] = [:]
-    private var leasing: Set<String> = []
+    private var purposes: [Requester.Ticket: Purpose] = [:]
+    private var entrance: Int = 0
 
     var isIdle: Bool { working.isEmpty && purposes.isEmpty }
 
-    static func content(of id: Job.ID) -> JobContent { JobContent(Array("\(id)".utf8)) }
-
     /// Does what the clients do in one second.
     mutating func act(in cluster: inout QueueCluster) {
-        for result in exchange(&cluster.errands.results, with: []) { take(result, in: &cluster) }
-        guard !cluster.serving.isEmpty else { return }
+        for result in exchange(&cluster.clients.results, with: []) { take(result, in: &cluster) }
+        let serving: [Int] = cluster.serving
+        guard !serving.isEmpty else { return }
+        entrance = serving[cluster.chance.index(below: serving.count)]
         let queue = Self.queues[cluster.chance.index(below: Self.queues.count)]
-        if isSending, cluster.chance.index(below: 6) == 0 { add(to: queue, in: &cluster) }
+        if isSending, cluster.chance.index(below: 10) == 0 {
+            // One sender in four has an idempotency key, or all that come together.
+            let hasKeys: Bool = cluster.chance.index(below: 4) == 0
+            for _ in 0..<[1, 1, 3][cluster.chance.index(below: 3)] {
+                add(to: queue, hasKey: hasKeys, in: &cluster)
+            }
+        }
         for index in working.indices where !working[index].isAsking {
             proceed(with: index, in: &cluster)
         }
-        if working.count < workers, leasing.insert(queue).inserted {
-            let limit: Int = min(3, workers - working.count) + cluster.chance.index(below: 2)
-            // Several workers of one node share a call.
-            let demands: [JobDemand] = (limit > 2 ? [limit - 1, 1] : [limit]).map {
-                JobDemand(limit: $0, duration: Self.leaseTime, wait: .zero, worker: "w\($0)")
-            }
-            ask(.lease(demands), in: queue, for: .lease(from: queue), in: &cluster)
-        }
+        poll(queue, in: &cluster)
         if cluster.chance.index(below: 10) == 0 { operate(on: queue, in: &cluster) }
     }
 
     private mutating func ask(
-        _ action: QueueRequest.Action,
+        _ request: ClientRequest,
         in queue: String,
         for purpose: Purpose,
         in cluster: inout QueueCluster
     ) {
-        let serving: [Int] = cluster.serving
-        let entrance: Int = serving[cluster.chance.index(below: serving.count)]
-        purposes[QueueErrands.begin(QueueRequest(action, in: queue), at: entrance, in: &cluster)] =
-            purpose
+        purposes[cluster.ask(request, in: queue, at: entrance)] = purpose
     }
 
-    private mutating func add(to queue: String, in cluster: inout QueueCluster) {
-        // One request in four has an idempotency key.
-        let key: Job.ID = cluster.chance.index(below: 4) == 0 ? 1 << 127 : 0
-        let id: Job.ID = key | Job.ID(cluster.chance.next()) << 62
+    private mutating func add(to queue: String, hasKey: Bool, in cluster: inout QueueCluster) {
+        let key: Job.ID = 1 << 127 | Job.ID(cluster.chance.next()) << 62
         var choices = JobChoices()
         choices.attemptLimit = 2
         choices.delay = .seconds(cluster.chance.index(below: 4) == 0 ? 100 : 0)
         if cluster.chance.index(below: 10) == 0 { choices.ttl = .seconds(20) }
         let count: Int =
             cluster.chance.index(below: 2) == 0 ? 1 : 2 + cluster.chance.index(below: 5)
-        let ids: [Job.ID] = JobSeries(id, count: count).ids
-        sent.formUnion(ids)
-        let jobs: [NewJob] = ids.map { NewJob(id: $0, choices, Self.content(of: $0)) }
-        ask(.add(jobs, minCopies: 1), in: queue, for: .add(ids), in: &cluster)
+        let jobs: [NewJob] = JobSeries(key, count: count).ids.map {
+            cluster.clients.job(choices, id: hasKey ? $0 : 0)
+        }
+        ask(.add(jobs, minCopies: 1), in: queue, for: .add, in: &cluster)
+    }
+
+    /// Lets the idle workers ask, if none of them waits at the queue; some go away while they wait.
+    private mutating func poll(_ queue: String, in cluster: inout QueueCluster) {
+        var isPolled: Bool = false
+        for case (let ticket, .lease(queue, let node)) in purposes.sorted(by: { $0.key < $1.key }) {
+            isPolled = true
+            if cluster.chance.index(below: 8) == 0 {
+                cluster.withdraw(ticket, in: queue, at: node)
+            }
+        }
+        guard working.count < workers, !isPolled else { return }
+        let limit: Int = min(3, workers - working.count) + cluster.chance.index(below: 2)
+        for own in limit > 2 ? [limit - 2, 1, 1] : [limit] {
+            let wait: Duration = .seconds([0, 1, 5][cluster.chance.index(below: 3)])
+            let demand = JobDemand(
+                limit: own,
+                duration: Self.leaseTime,
+                wait: wait,
+                worker: "w\(own)"
+            )
+            ask(.lease(demand), in: queue, for: .lease(from: queue, at: entrance), in: &cluster)
+        }
     }
 
     /// Extends, releases or acknowledges jobs.
@@ -108,7 +124,7 @@ struct QueueClients {
         if work.end > cluster.now {
             guard cluster.chance.index(below: 3) == 0 else { return }
             ask(
-                .extend(tokens, by: Self.leaseTime, worker: "w"),
+                .change(.extend(tokens, by: Self.leaseTime, worker: "w")),
                 in: work.queue,
                 for: .extend(tokens),
                 in: &cluster
@@ -119,52 +135,47 @@ struct QueueClients {
                 delay: nil,
                 FailureReport(error: "no")
             )
-            ask(action, in: work.queue, for: .end(tokens), in: &cluster)
+            ask(.change(action), in: work.queue, for: .end(tokens), in: &cluster)
         } else {
             finished.formUnion(tokens.map(\.job))
             completed.formUnion(tokens.map(\.job))
-            ask(.acknowledge(tokens), in: work.queue, for: .end(tokens), in: &cluster)
+            ask(.change(.acknowledge(tokens)), in: work.queue, for: .end(tokens), in: &cluster)
         }
         working[index].isAsking = true
     }
 
-    /// Retries or discards dead letters, or cancels a job without a good copy.
+    /// Retries or discards dead letters.
     private mutating func operate(on queue: String, in cluster: inout QueueCluster) {
-        let node: QueueNode = cluster.nodes[
-            cluster.serving[cluster.chance.index(below: cluster.serving.count)]
-        ]
-        let disk: MemoryTable = node.disk
-        let dead: [Job.ID] = disk.deadLetters(in: queue, after: nil, limit: 4).flatMap(\.ids.ids)
-        let damaged = disk.records(after: nil, limit: .max).first {
-            $0.isDamaged && $0.job.queue == queue
+        let index: Int = cluster.serving[cluster.chance.index(below: cluster.serving.count)]
+        let letters: [JobRecord] = cluster.nodes[index].disk.deadLetters(
+            in: queue,
+            after: nil,
+            limit: 4
+        )
+        let dead: [Job.ID] = letters.flatMap(\.ids.ids)
+        guard let primary = letters.first.flatMap({ cluster.index(of: $0.job.primary) }) else {
+            return
         }
-        if let id = damaged?.job.id, !isSending,
-            cluster.nodes.allSatisfy({ $0.disk.payload(id) == nil || !$0.isRunning })
-        {
-            // A cancellation asks every member; this token reaches the one that has the job.
-            let token = LeaseToken(job: id, lease: 0, member: node.name)
-            ask(.acknowledge([token]), in: queue, for: .operate, in: &cluster)
-        } else if !dead.isEmpty {
-            let isDiscarded = cluster.chance.index(below: 3) == 0
-            if isDiscarded { finished.formUnion(dead) }
-            ask(.endDead(dead, isDiscarded: isDiscarded), in: queue, for: .operate, in: &cluster)
-        }
+        lost.formUnion(letters.filter(\.job.isLost).map(\.job.id))
+        let isDiscarded: Bool = cluster.chance.index(below: 3) == 0
+        if isDiscarded { finished.formUnion(dead) }
+        let request = QueueRequest(.endDead(dead, isDiscarded: isDiscarded), in: queue)
+        purposes[cluster.call(primary, request, from: entrance, within: QueueBudget.round)] =
+            .operate
     }
 
-    private mutating func take(_ result: QueueErrands.Result, in cluster: inout QueueCluster) {
-        switch (purposes.removeValue(forKey: result.errand), result.reply) {
-        case (.add(let ids), .added(let copies, _)):
+    private mutating func take(_ result: ClientLedger.Result, in cluster: inout QueueCluster) {
+        switch (purposes.removeValue(forKey: result.ticket), result.value) {
+        case (.add, .added(let ids, let copies, _)):
             added.formUnion(ids)
             if copies == 2 { confirmed.formUnion(ids) }
-        case (.lease(let queue), let reply):
-            leasing.remove(queue)
-            guard case .leased(let jobs) = reply else { return }
+        case (.lease(let queue, _), .leased(let jobs)):
             let areTogether: Bool = !jobs.isEmpty && cluster.chance.index(below: 2) == 0
             for part in areTogether ? [jobs] : jobs.map({ [$0] }) {
                 begin(part, of: queue, in: &cluster)
             }
-        case (.end(let tokens), .some): working.removeAll { $0.tokens == tokens && $0.isAsking }
-        case (.end(let tokens), nil), (.extend(let tokens), _):
+        case (.end(let tokens), .changed): working.removeAll { $0.tokens == tokens && $0.isAsking }
+        case (.end(let tokens), _), (.extend(let tokens), _):
             for index in working.indices where working[index].tokens == tokens {
                 working[index].isAsking = false
             }
@@ -181,7 +192,6 @@ struct QueueClients {
         for job in jobs {
             let id: Job.ID = job.token.job
             if completed.contains(id) || running.contains(id) { duplicates += 1 }
-            if job.content.payload != Self.content(of: id).payload { wrongPayloads += 1 }
         }
         let time = cluster.chance.part(of: .seconds(cluster.chance.index(below: 5) == 0 ? 60 : 4))
         let fails = cluster.chance.index(below: 4) == 0

@@ -11,7 +11,8 @@ struct QueueCluster {
     /// Who waits for an output of a holder.
     enum Waiter {
         case call(Route)
-        case request(QueueErrands.Attempt)
+        /// A key of `clientCalls`.
+        case request(Int, caller: Int)
     }
 
     /// A call or its reply; `run` is the caller's, and 0 if it has given up.
@@ -30,7 +31,7 @@ struct QueueCluster {
         /// The end of a commit, and the look at one that may hang; each with the commit's start.
         case commit(Instant)
         case watchdog(Instant)
-        case errand(QueueErrands.Event)
+        case client(SimulatedCall.Event, from: Int)
     }
 
     var nodes: [QueueNode]
@@ -43,7 +44,9 @@ struct QueueCluster {
     var pageSize: Int = JobSyncCall.entryLimit
     /// See `MemoryTable.joinsSeries`.
     var joinsSeries: Bool = true
-    var errands = QueueErrands()
+    var clients = ClientLedger()
+    var clientCalls: [Int: SimulatedCall] = [:]
+    var lastClientCall: Int = 0
     private(set) var now: Instant = .origin
     private(set) var calls: Int = 0
     /// Events for a node in one of its lives; for `nil`, in any.
@@ -81,6 +84,7 @@ struct QueueCluster {
         nodes[index].start(at: now)
         for other in nodes.indices { learn(of: other, at: index) }
         spread(index)
+        transact(index)
     }
 
     mutating func kill(_ index: Int) {
@@ -89,13 +93,22 @@ struct QueueCluster {
         }
         nodes[index].end()
         failWaiters(at: index)
-        QueueErrands.end(at: index, in: &self)
+        dropClients(of: index)
         spread(index)
     }
 
     mutating func stop(_ index: Int) {
         nodes[index].isStopping = true
+        tell(.endWaits, to: index)
         post(.stop(refusesAll: true), to: index)
+    }
+
+    /// Ends a process that stops, once its clients are served and its changes are sent.
+    mutating func endIfStopped(_ index: Int) {
+        guard nodes[index].isStopping, nodes[index].commit == nil, nodes[index].requester.isIdle,
+            nodes[index].holder?.holdings(nodes[index].disk.tally).isFlushed == true
+        else { return }
+        kill(index)
     }
 
     mutating func set(_ holderState: QueueMember.HolderState, of index: Int) {
@@ -157,7 +170,7 @@ struct QueueCluster {
             let former: [String: QueueMember] = nodes[index].view
             learn(of: other, at: index)
             guard nodes[index].view != former else { return }
-            QueueErrands.membersChanged(at: index, in: &self)
+            tell(.membersChanged, to: index)
             transact(index)
         case .call(let call, let route):
             guard isLinked(route.from, index) else { return }
@@ -176,7 +189,7 @@ struct QueueCluster {
             guard nodes[index].commit?.start == start else { return }
             changeHealth(of: index) { $0.noteHang(otherHolders: $1, at: $2) }
             push(event, to: index, after: QueueBudget.step)
-        case .errand(let event): QueueErrands.handle(event, at: index, in: &self)
+        case .client(let event, let sender): handle(event, at: index, from: sender)
         }
     }
 
@@ -196,13 +209,15 @@ struct QueueCluster {
         lastTicket += 1
         let ticket: Holder.Ticket = lastTicket
         guard nodes[index].isRunning, !nodes[index].health.isStopped else {
-            fail(waiter, with: .later)
+            fail(waiter, at: index, with: .later)
             return ticket
         }
         waiters[index][ticket] = waiter
         post(input(ticket), to: index)
         return ticket
     }
+
+    func isWaiting(_ ticket: Holder.Ticket, at index: Int) -> Bool { waiters[index][ticket] != nil }
 
     mutating func cancel(_ ticket: Holder.Ticket, at index: Int) {
         if waiters[index].removeValue(forKey: ticket) != nil { post(.cancel(ticket), to: index) }
@@ -246,11 +261,8 @@ struct QueueCluster {
         }
         if seen.hasDelayedCalls, !next.isStopped { nodes[index].inputs.insert(.returned, at: 0) }
         changeHealth(of: index) { $0.note(seen, otherHolders: $1, at: $2) }
-        if nodes[index].isStopping,
-            nodes[index].holder?.holdings(nodes[index].disk.tally).isFlushed == true
-        {
-            return kill(index)
-        }
+        endIfStopped(index)
+        guard nodes[index].isRunning else { return }
         var deadline: Instant =
             nodes[index].holder?.nextDeadline.map { $0 - nodes[index].skew } ?? .distantFuture
         if nodes[index].health.trouble != nil {
@@ -291,8 +303,8 @@ struct QueueCluster {
     private mutating func emit(_ output: Holder.Output, of index: Int) {
         switch output {
         case .reply(let reply, let ticket):
-            if case .request(let attempt) = waiters[index].removeValue(forKey: ticket) {
-                QueueErrands.respond(reply, to: attempt, in: &self)
+            if case .request(let id, let caller) = waiters[index].removeValue(forKey: ticket) {
+                respond(reply, to: id, from: index, caller: caller)
             } else if case .leased(let jobs) = reply, !jobs.isEmpty {
                 giveBack(jobs.map(\.token), at: index)
             }
@@ -325,14 +337,14 @@ struct QueueCluster {
 
     private mutating func failWaiters(at index: Int) {
         for (_, waiter) in exchange(&waiters[index], with: [:]).sorted(by: { $0.key < $1.key }) {
-            fail(waiter, with: .failed)
+            fail(waiter, at: index, with: .failed)
         }
     }
 
-    private mutating func fail(_ waiter: Waiter, with reply: QueueReply) {
+    private mutating func fail(_ waiter: Waiter, at index: Int, with reply: QueueReply) {
         switch waiter {
         case .call(let route): send(nil, along: route)
-        case .request(let attempt): QueueErrands.respond(reply, to: attempt, in: &self)
+        case .request(let id, let caller): respond(reply, to: id, from: index, caller: caller)
         }
     }
 

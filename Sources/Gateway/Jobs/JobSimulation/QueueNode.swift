@@ -3,7 +3,7 @@
 import Determinism
 import JobQueue
 
-/// A simulated member: a `Holder` with its disk, driven as the API server's `JobDriver` drives one.
+/// A simulated member: a `Requester`, and a `Holder` with its disk, as `JobDriver` drives one.
 struct QueueNode {
     /// The faults of the host, which outlast a restart.
     struct Sickness {
@@ -51,13 +51,15 @@ struct QueueNode {
     /// `nil` while the process does not run, or its disk has made it stop.
     var holder: Holder?
     var health = DiskHealth()
-    var watch = HolderWatch()
+    var requester = Requester()
     var view: [String: QueueMember] = [:]
     var inputs: [Holder.Input] = []
     var commit: Commit?
     var undelivered: [LeaseToken] = []
     var alarm: Instant?
-    var watchAlarm: Instant?
+    var requesterAlarm: Instant?
+    /// `view`, as the requester reads it.
+    private var members = QueueMembers()
 
     init(name: String) { self.name = name }
 
@@ -87,13 +89,13 @@ struct QueueNode {
         wanted = .away
         holder = nil
         health = DiskHealth()
-        watch = HolderWatch()
+        requester = Requester()
         view = [:]
         inputs = []
         undelivered = []
         commit = nil
         alarm = nil
-        watchAlarm = nil
+        requesterAlarm = nil
     }
 
     mutating func beginRun(above least: UInt64, at now: Instant) {
@@ -102,6 +104,20 @@ struct QueueNode {
         holder = nil
         inputs = undelivered.isEmpty ? [] : [.undelivered(exchange(&undelivered, with: []))]
         if isStopping { inputs.append(.stop(refusesAll: true)) }
+    }
+
+    mutating func tell(_ input: Requester.Input, chance: UInt64, at now: Instant)
+        -> [Requester.Output]
+    {
+        members.update(view, at: .origin)
+        let node = SimulatedEntrance(
+            name: name,
+            members: members,
+            isLeaving: isStopping,
+            milliseconds: Int64((now - Instant.origin + timeOfDay) / .milliseconds(1)),
+            chance: chance
+        )
+        return requester.take(input, on: node, at: now)
     }
 
     /// Gives the waiting inputs to the holder.
@@ -124,5 +140,31 @@ struct QueueNode {
         let outputs: [Holder.Output] = present.advance(to: now, diskRoom: &room, in: &disk)
         holder = present
         return outputs
+    }
+}
+
+/// What a simulated member's `Requester` reads of it during one input.
+private final class SimulatedEntrance: AskedNode {
+    let name: String
+    let members: QueueMembers?
+    let isLeaving: Bool
+    private let milliseconds: Int64
+    private var chance: SplitMix64
+
+    init(name: String, members: QueueMembers, isLeaving: Bool, milliseconds: Int64, chance: UInt64)
+    {
+        self.name = name
+        self.members = members
+        self.isLeaving = isLeaving
+        self.milliseconds = milliseconds
+        self.chance = SplitMix64(seed: chance)
+    }
+
+    func reach(of member: String) -> MemberReach {
+        members?.members[member]?.holderState ?? .away == .away ? .gone : .well
+    }
+
+    func newIDs(_ count: Int, in queue: String) -> [Job.ID] {
+        JobIDs.random(count, unixMilliseconds: milliseconds, chance: chance.next(), for: queue)
     }
 }

@@ -48,14 +48,14 @@ package struct QueueScenario {
     }
 
     private static func run(seed: UInt64, joinsSeries: Bool, plantsLoss: Bool)
-        -> (result: Result, history: [QueueErrands.Result])
+        -> (result: Result, history: [ClientLedger.Result])
     {
         var cluster = QueueCluster(nodes: seed % 3 < 2 ? 4 + Int(seed / 3 % 3) : 5, seed: seed)
         cluster.joinsSeries = joinsSeries
         cluster.mixForms()
         guard seed % 3 < 2 else { return ProgressScenario.run(on: cluster) }
         var scenario = QueueScenario(cluster, hasFaults: seed % 3 == 1, plantsLoss: plantsLoss)
-        return (scenario.run(), scenario.cluster.errands.history)
+        return (scenario.run(), scenario.cluster.clients.history)
     }
 
     private init(_ cluster: QueueCluster, hasFaults: Bool, plantsLoss: Bool) {
@@ -178,10 +178,10 @@ package struct QueueScenario {
     /// Wipes a disk, sets it back to a backup, destroys the host with it, or damages its payloads.
     private mutating func loseDisk(of index: Int) {
         result.lostDisks += 1
-        excused.formUnion(clients.sent.subtracting(clients.confirmed).subtracting(repaired))
+        excused.formUnion(cluster.clients.sent.subtracting(clients.confirmed).subtracting(repaired))
         let kind = below(4)
         guard kind < 3 else {
-            for id in clients.sent.sorted() where below(2) == 0 {
+            for id in cluster.clients.sent.sorted() where below(2) == 0 {
                 cluster.nodes[index].disk.damage(id)
             }
             // The node reads all payloads soon after a start, and otherwise once a day.
@@ -219,30 +219,11 @@ package struct QueueScenario {
         }
     }
 
-    /// A job that never had a second copy stays when its only one is damaged, for an operator.
-    private mutating func cancelDamagedJobs() {
-        let records: [JobRecord] = cluster.nodes.flatMap(\.disk.all.values)
-        let lost: [Job] = records.filter { $0.isDamaged && $0.endedAt == nil }.map(\.job)
-        for job in lost.sorted(by: { $0.id < $1.id }) {
-            let ids: [Job.ID] = (0..<job.count).map { job.ids[$0] }.filter(excused.contains)
-            let request = QueueRequest(.cancel(ids), in: job.queue)
-            _ = QueueErrands.begin(
-                request,
-                at: cluster.serving[0],
-                to: job.primary,
-                within: QueueBudget.search,
-                in: &cluster
-            )
-        }
-        if !lost.isEmpty { pass(30) }
-    }
-
     /// Lets the workers finish, and the tombstones expire.
     private mutating func finish() {
         clients.isSending = false
         clients.workers = 20
         _ = wait(2_000) { $0.nodes.allSatisfy { $0.disk.tally.primaries.isEmpty } }
-        cancelDamagedJobs()
         clients.workers = 0
         for _ in 0..<120 where !clients.isIdle { pass(1) }
         guard cluster.nodes.allSatisfy({ $0.disk.tally.primaries.isEmpty }) else {
@@ -266,6 +247,9 @@ package struct QueueScenario {
         if !hasFaults, clients.duplicates > 0 {
             result.violations.append("\(clients.duplicates) jobs were repeated without a fault")
         }
-        if clients.wrongPayloads > 0 { result.violations.append("a worker got a wrong payload") }
+        for id in clients.lost.subtracting(excused).sorted() {
+            result.violations.append("job \(id) is lost to damage")
+        }
+        result.violations += cluster.clients.violations.sorted()
     }
 }

@@ -51,43 +51,40 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
         ]
     )
 
+    /// That of Amazon, which is narrower than the option's for some.
     var range: ClosedRange<Int> {
         switch self {
-        case .visibility: 0...43_200
+        case .visibility, .wait: 0...Int(option.range.upperBound.components.seconds)
         case .delay: 0...SQSMessage.longestDelay
         case .retention: 60...1_209_600
-        case .wait: 0...20
         }
     }
 
-    private var place: (SettingsChange.Field, WritableKeyPath<QueueSettings, Duration?>) {
+    private var option: QueueOption<Duration> {
         switch self {
-        case .visibility: (.lease, \.lease)
-        case .delay: (.delay, \.defaults.delay)
-        case .retention: (.ttl, \.defaults.ttl)
-        case .wait: (.sqsWait, \.sqsWait)
+        case .visibility: .lease
+        case .delay: .delay
+        case .retention: .ttl
+        case .wait: .sqsWait
         }
     }
 
     /// `nil` if it is not set.
-    package func stored(in settings: QueueSettings?) -> Duration? { settings?[keyPath: place.1] }
+    package func stored(in settings: QueueSettings?) -> Duration? {
+        settings?[keyPath: option.place]
+    }
 
     package func value(in settings: QueueSettings?) -> Duration {
-        if let stored = stored(in: settings) { return stored }
-        return switch self {
-        case .visibility: QueueSettings.standardLease
-        case .retention: JobOptions().ttl
-        case .delay, .wait: .zero
-        }
+        stored(in: settings) ?? option.standard
     }
 
     package static func change(to values: [QueueAttribute: Duration], revision: UInt64)
         -> SettingsChange
     {
         var settings = QueueSettings()
-        for (attribute, value) in values { settings[keyPath: attribute.place.1] = value }
+        for (attribute, value) in values { settings[keyPath: attribute.option.place] = value }
         var change = SettingsChange(settings, revision: revision)
-        change.fields = Set(values.keys.map(\.place.0))
+        change.fields = Set(values.keys.map(\.option.field))
         return change
     }
 

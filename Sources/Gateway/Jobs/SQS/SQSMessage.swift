@@ -12,7 +12,7 @@ package struct SQSMessage: Equatable, Sendable {
     private static let fallback: JobChoices = {
         var choices = JobChoices()
         choices.backoff = .zero
-        choices.attemptLimit = 10_000
+        choices.attemptLimit = QueueOption.attempts.range.upperBound
         return choices
     }()
 

@@ -123,8 +123,27 @@ package struct QueueSettingsBody: APIBody {
     package var copies: Int?
     /// Members that may have other settings; `nil` within a `QueueBody`, and from a node of 0.6.0.
     package var notKnown: [String]?
+    /// `nil` within a `QueueBody`, and from a node of 0.7.0 or earlier.
+    package var defaults: QueueDefaultsBody?
 
     package init(paused: Bool) { self.paused = paused }
+}
+
+/// What the node uses for the settings that a queue does not have.
+package struct QueueDefaultsBody: APIBody {
+    package var lease: String
+    package var delay: String
+    package var ttl: String
+    package var attempts: Int
+    package var backoff: String
+
+    package init(lease: String, delay: String, ttl: String, attempts: Int, backoff: String) {
+        self.lease = lease
+        self.delay = delay
+        self.ttl = ttl
+        self.attempts = attempts
+        self.backoff = backoff
+    }
 }
 
 /// The parts of a leased job.

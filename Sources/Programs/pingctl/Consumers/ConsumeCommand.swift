@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import JobQueue
 
 /// `pingctl consume`: works on the jobs of a queue, or on the inbox under a consumer's name.
 struct ConsumeCommand: TableCommand {
@@ -142,8 +143,8 @@ struct ConsumeCommand: TableCommand {
                 "\(option.key) does not fit --queue, because a worker takes any job; leave it out"
             )
         }
-        guard ConsumerOptions.jobLeases ~= consumer.leaseOrDefault else {
-            throw ValidationError("--lease must be 1s to 12h")
+        guard QueueOption.lease.range ~= consumer.leaseOrDefault else {
+            throw ValidationError("--lease must be \(QueueOption.lease.limits)")
         }
     }
 
@@ -226,7 +227,8 @@ struct ConsumerOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Time to process a message, 1s to 1h; then it is delivered again. For a job of "
-                + "consume --queue: the time until a dead worker loses it, 1s to 12h. "
+                + "consume --queue: the time until a dead worker loses it, "
+                + "\(QueueOption.lease.limits). "
                 + "(default: 30s, or the queue's)",
             valueName: "duration"
         ),
@@ -255,7 +257,6 @@ struct ConsumerOptions: ParsableArguments {
     var topic: [String] = []
 
     static let usualLease: Duration = .seconds(30)
-    static let jobLeases: ClosedRange<Duration> = .seconds(1)...Duration.seconds(12 * 3_600)
     private static let longestLease: Duration = .seconds(3_600)
 
     var leaseOrDefault: Duration { lease ?? Self.usualLease }

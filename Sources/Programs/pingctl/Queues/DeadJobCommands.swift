@@ -77,7 +77,8 @@ struct DeadJobsCommand: QueueControlCommand {
 
     private static func row(_ job: DeadJobsBody.Job, for console: Console) -> [Table.Cell] {
         let payload = JobCells.payload(text: job.text, base64: job.base64).inner(for: console)
-        let reason = Table.Cell(job.givenUp == true ? "worker" : job.reason)
+        let cause: String = job.givenUp == true ? "worker" : job.reason
+        let reason = Table.Cell(job.damaged == true ? "damaged" : cause)
         return [
             "\(job.id)", reason, "\(job.attempts)", Table.Cell(time: job.diedAt),
             "\(job.bytes)", job.damaged == true ? Table.Cell("(damaged)", colour: .red) : payload,

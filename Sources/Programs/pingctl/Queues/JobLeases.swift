@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import JobQueue
 
 /// Extends, acknowledges and releases the leases of a worker, without waiting for any request.
 ///
@@ -103,7 +104,7 @@ final class JobLeases {
 
     /// Reads how long the leases of a page last; a node of 0.5.0 does not say, and has no settings.
     func learnDuration(from page: LeasedJobsBody) {
-        let allowed: ClosedRange<Duration> = ConsumerOptions.jobLeases
+        let allowed: ClosedRange<Duration> = QueueOption.lease.range
         let said: Duration? = page.leaseSeconds.map { .seconds(min(max(0, $0), 86_400)) }
         let given: Duration = link.lease ?? said ?? ConsumerOptions.usualLease
         duration = min(max(given, allowed.lowerBound), allowed.upperBound)

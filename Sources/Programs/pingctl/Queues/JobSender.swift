@@ -4,6 +4,7 @@ import ArgumentParser
 import Determinism
 import GatewayAPI
 import JSONText
+import JobQueue
 import TextForms
 
 /// The options of `pingctl send` that make jobs of its messages.
@@ -14,32 +15,13 @@ struct NewJobOptions: ParsableArguments {
     )
     var queue: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Time until a worker may have the job, at most 365d. (default: the queue's, or 0s)",
-            valueName: "duration"
-        ),
-        transform: DurationText.upToAYear
-    )
+    @Option(help: QueueOption.delay.flagHelp(ofJob: true), transform: QueueOption.delay.read)
     var delay: Duration?
 
-    @Option(
-        help: ArgumentHelp(
-            "Attempts after which the job becomes a dead letter, 1 to 10000. (default: the "
-                + "queue's, or 60)",
-            valueName: "number"
-        )
-    )
+    @Option(help: QueueOption.attempts.flagHelp(ofJob: true))
     var attempts: Int?
 
-    @Option(
-        help: ArgumentHelp(
-            "Longest pause after the first failure, at most 24h. It doubles with each failure, up "
-                + "to an hour. (default: the queue's, or 10s)",
-            valueName: "duration"
-        ),
-        transform: DurationText.zeroOrMore
-    )
+    @Option(help: QueueOption.backoff.flagHelp(ofJob: true), transform: QueueOption.backoff.read)
     var backoff: Duration?
 
     @Option(
@@ -69,11 +51,8 @@ struct NewJobOptions: ParsableArguments {
             throw ValidationError("\(option.key) works only for jobs; add --queue NAME")
         }
         try QueueNames.check(queue)
-        guard 1...10_000 ~= attempts ?? 1 else {
-            throw ValidationError("--attempts must be 1 to 10000")
-        }
-        guard backoff ?? .zero <= .seconds(86_400) else {
-            throw ValidationError("--backoff must be at most 24h")
+        guard attempts.map(QueueOption.attempts.range.contains) != false else {
+            throw ValidationError("--attempts must be \(QueueOption.attempts.limits)")
         }
         guard 1...2 ~= minCopies ?? 1 else { throw ValidationError("--min-copies must be 1 or 2") }
         var names: Set<String> = []

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import JobQueue
 
 /// `pingctl queues settings`: GET or PATCH /queues/{name}/settings.
 struct QueueSettingsCommand: QueueControlCommand {
@@ -32,54 +33,22 @@ struct QueueSettingsCommand: QueueControlCommand {
     @OptionGroup
     var queue: QueueArgument
 
-    @Option(
-        help: ArgumentHelp(
-            "Time until a dead worker loses a job, 1s to 12h.",
-            valueName: "duration"
-        ),
-        transform: DurationText.positive
-    )
+    @Option(help: QueueOption.lease.flagHelp(), transform: QueueOption.lease.read)
     var lease: Duration?
 
-    @Option(
-        help: ArgumentHelp("Time until a new job is due, at most 365d.", valueName: "duration"),
-        transform: DurationText.upToAYear
-    )
+    @Option(help: QueueOption.delay.flagHelp(), transform: QueueOption.delay.read)
     var delay: Duration?
 
-    @Option(
-        help: ArgumentHelp(
-            "How long after its delay a job may start, 1s to 365d.",
-            valueName: "duration"
-        ),
-        transform: DurationText.secondToYear
-    )
+    @Option(help: QueueOption.ttl.flagHelp(), transform: QueueOption.ttl.read)
     var ttl: Duration?
 
-    @Option(
-        help: ArgumentHelp(
-            "Attempts after which a job becomes a dead letter, 1 to 10000.",
-            valueName: "number"
-        )
-    )
+    @Option(help: QueueOption.attempts.flagHelp())
     var attempts: Int?
 
-    @Option(
-        help: ArgumentHelp(
-            "Longest pause after the first failure, at most 24h.",
-            valueName: "duration"
-        ),
-        transform: DurationText.zeroOrMore
-    )
+    @Option(help: QueueOption.backoff.flagHelp(), transform: QueueOption.backoff.read)
     var backoff: Duration?
 
-    @Option(
-        help: ArgumentHelp(
-            "How long a due job may wait without an alarm, 1s to 365d; for a worker on a timer.",
-            valueName: "duration"
-        ),
-        transform: DurationText.secondToYear
-    )
+    @Option(help: QueueOption.maxWait.flagHelp(), transform: QueueOption.maxWait.read)
     var maxWait: Duration?
 
     @Option(help: ArgumentHelp("Remove this setting; repeatable.", valueName: "setting"))
@@ -103,20 +72,24 @@ struct QueueSettingsCommand: QueueControlCommand {
             (unset.contains(name) ? "null" : json(of: name)).map { "\"\(name.field)\":\($0)" }
         }
         return try queue.settings(changing: members, queues, session) { settings in
-            let rows: [(name: String, value: String?, usual: String)] =
+            let usual: QueueDefaultsBody? = settings.defaults
+            let rows: [(name: String, value: String?, usual: String?)] =
                 [
-                    ("lease", settings.lease, "30s"), ("delay", settings.delay, "0s"),
-                    ("ttl", settings.ttl, "168h"),
-                    ("attempts", settings.attempts.map { "\($0)" }, "60"),
-                    ("backoff", settings.backoff, "10s"),
+                    ("lease", settings.lease, usual?.lease),
+                    ("delay", settings.delay, usual?.delay),
+                    ("ttl", settings.ttl, usual?.ttl),
+                    ("attempts", settings.attempts?.description, usual?.attempts.description),
+                    ("backoff", settings.backoff, usual?.backoff),
                     ("paused", settings.paused ? "true" : nil, "false"),
-                ] + (settings.sqsWait.map { [("sqsWait", $0, "0s")] } ?? [])
-                + (settings.maxWait.map { [("max-wait", $0, "")] } ?? [])
+                ] + (settings.sqsWait.map { [("sqsWait", $0, nil)] } ?? [])
+                + (settings.maxWait.map { [("max-wait", $0, nil)] } ?? [])
             return session.console.table(
                 ["NAME", "VALUE", "SOURCE"],
                 rows.map { row -> [Table.Cell] in
                     let source: Table.Cell = row.value == nil ? "default" : "queue"
-                    return [Table.Cell(row.name), Table.Cell(row.value ?? row.usual), source]
+                    // A node of an earlier release does not tell its defaults.
+                    let value: String = row.value ?? row.usual ?? "?"
+                    return [Table.Cell(row.name), Table.Cell(value), source]
                 }
             )
         }

@@ -47,26 +47,6 @@ package struct NodeAccess: Sendable {
             .reply(atMost: method.rules.replyLimit, by: node.call)
     }
 
-    /// The same; `whenBegun` gets a function with which any thread can end the call as lost.
-    package func call(
-        _ method: PeerMethod,
-        of member: String,
-        body: [UInt8],
-        within timeout: Duration,
-        whenBegun: @escaping @Sendable (_ giveUp: @escaping @Sendable () -> Void) -> Void
-    ) async throws(CallError) -> [UInt8] {
-        let outgoing: OutgoingCall = method.call(to: member, body: body, within: timeout)
-        return try await outgoing.reply(atMost: method.rules.replyLimit) {
-            [node] outgoing, listener in
-            let handle = node.call(outgoing, listener)
-            whenBegun {
-                handle.perform(.cancel(.cancelled))
-                listener(.ended(.cancelled))
-            }
-            return handle
-        }
-    }
-
     /// Calls a method of each member, and returns the results by the members' names.
     ///
     /// `timeout` is the time for all calls together.

@@ -23,11 +23,11 @@ package struct JobSyncCall: Equatable, Sendable {
         var key: Job.ID?
     }
 
-    /// Settings that have just changed; they come with the jobs, so that none outruns a pause.
+    /// A pause, or settings that have just changed; they come with the jobs that they bind.
     struct Notice: Equatable, Sendable {
         let queue: String
         let settings: StoredSettings?
-        /// How much longer it counts.
+        /// How much longer it counts without asking others.
         let time: Duration
     }
 

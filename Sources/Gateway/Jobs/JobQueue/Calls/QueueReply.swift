@@ -161,7 +161,9 @@ extension JobWriter {
         add(optional: count.error) { $0.add($1) }
         add(count.settings)
         guard form >= .third else { return }
-        add(list: count.standIns.sorted { $0.key < $1.key }) { writer, part in
+        // A part without jobs names an overruled member; 0.7.0 reads only the first of each name.
+        let marks = count.overruled.sorted().map { (key: $0, value: QueueCount(queue: "")) }
+        add(list: count.standIns.sorted { $0.key < $1.key } + marks) { writer, part in
             writer.add(part.key)
             writer.add(jobsIn: part.value)
         }
@@ -247,7 +249,8 @@ extension JobReader {
         counted.settings = storedSettings()
         guard form >= .third else { return counted }
         let parts: [(String, QueueCount)] = list(atMost: 1_024) { ($0.text(), $0.jobs(of: "")) }
-        counted.standIns = Dictionary(parts) { first, _ in first }
+        counted.standIns = Dictionary(parts.filter { $1.bytes > 0 }) { first, _ in first }
+        counted.overruled = Set(parts.filter { $1.bytes == 0 }.map(\.0))
         return counted
     }
 

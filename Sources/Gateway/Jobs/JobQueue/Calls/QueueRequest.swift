@@ -61,6 +61,8 @@ package struct QueueRequest: Equatable, Sendable {
         case learn(StoredSettings)
         /// Names workers that wait at the node beside those of its lease, so that they are counted.
         case attend([String])
+        /// Asks who has not confirmed the end of cancelled jobs; it is sent as a cancel of none.
+        case confirm
 
         package static func lease(limit: Int, duration: Duration?, wait: Duration, worker: String)
             -> Action
@@ -112,7 +114,7 @@ package struct QueueRequest: Equatable, Sendable {
             jobs.contains { !$0.content.encodedAttributes.isEmpty } ? .second : .first
         case .release(_, _, let report): report.isFinal ? .second : .first
         case .settings(let change): change?.values?.maxWait == nil ? .second : .third
-        case .list, .show, .cancel, .run, .cutoff, .purge: .second
+        case .list, .show, .cancel, .run, .cutoff, .purge, .confirm: .second
         case .free: .third
         case .lease, .acknowledge, .extend, .giveBack, .listDead, .endDead, .count, .probe, .learn,
             .attend:
@@ -148,7 +150,8 @@ package struct QueueRequest: Equatable, Sendable {
         case .endDead(let ids, _), .cancel(let ids), .run(let ids), .free(let ids):
             ids.count * JobTally.bytesOfJob
         case .purge: Self.jobLimit * JobTally.bytesOfJob
-        case .lease, .listDead, .count, .probe, .list, .show, .cutoff, .settings, .learn, .attend:
+        case .lease, .listDead, .count, .probe, .list, .show, .cutoff, .settings, .learn, .attend,
+            .confirm:
             JobTally.bytesOfJob
         }
     }
@@ -226,6 +229,7 @@ extension JobWriter {
             add(11)
             add(id)
         case .cancel(let ids): add(12, ids)
+        case .confirm: add(12, [Job.ID]())
         case .run(let ids): add(13, ids)
         case .purge(let purge): add(purge)
         case .settings(let change):
@@ -259,7 +263,7 @@ extension JobWriter {
     }
 
     private mutating func add(lease: Duration?) {
-        guard form >= .second else { return add(lease ?? QueueSettings.standardLease) }
+        guard form >= .second else { return add(lease ?? QueueOption.lease.standard) }
         add(optional: lease) { $0.add($1) }
     }
 
@@ -306,7 +310,7 @@ extension JobReader {
         case 9: .probe(wasSilent: flag())
         case 10: .list(viewState(), after: optional { $0.position() }, limit: count(atMost: limit))
         case 11: .show(id())
-        case 12: .cancel(ids())
+        case 12: cancellation()
         case 13: .run(ids())
         case 14: .purge(purge())
         case 15: .settings(optional { $0.change() })
@@ -315,6 +319,11 @@ extension JobReader {
         case 18: storedSettings().map(QueueRequest.Action.learn)
         default: .attend(list(atMost: limit) { $0.text() })
         }
+    }
+
+    private mutating func cancellation() -> QueueRequest.Action {
+        let ids: [Job.ID] = ids()
+        return ids.isEmpty ? .confirm : .cancel(ids)
     }
 
     private mutating func demands() -> [JobDemand] {

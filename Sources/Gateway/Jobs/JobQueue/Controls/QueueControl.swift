@@ -47,6 +47,15 @@ package struct HolderAnswers: Sendable {
         members.filter { !tooSlow.contains($0) }
     }
 
+    /// The members that the replies refer to.
+    var named: Set<String> {
+        var names: Set<String> = []
+        for case .outcomes(let outcomes) in replies.values {
+            for case .ask(let member) in outcomes { names.insert(member) }
+        }
+        return names
+    }
+
     package mutating func beginRound() {
         replies = [:]
         times = [:]

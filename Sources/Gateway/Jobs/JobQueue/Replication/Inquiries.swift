@@ -32,6 +32,8 @@ struct Inquiries: Sendable {
     private var open: [Question: Inquiry] = [:]
     private var told: [String: (settings: StoredSettings?, until: Instant)] = [:]
     private var announced: [String: (settings: StoredSettings?, until: Instant)] = [:]
+    /// The pauses of queues with jobs here, for a member that has no record and can ask nobody.
+    private var pauses: [String: StoredSettings] = [:]
 
     var awaited: Set<String> { open.values.reduce(into: []) { $0.formUnion($1.awaited) } }
 
@@ -49,17 +51,38 @@ struct Inquiries: Sendable {
         for time: Duration = announcedMemory,
         at now: Instant
     ) {
-        guard settings?.revision ?? 0 > announced[queue]?.settings?.revision ?? 0 else { return }
+        if let settings { remember(settings, of: queue) }
+        guard time > .zero, settings?.revision ?? 0 > announced[queue]?.settings?.revision ?? 0
+        else { return }
         announced = announced.filter { $1.until > now }
         guard announced.count < Self.limit else { return }
         announced[queue] = (settings, now + min(time, Self.announcedMemory))
     }
 
-    func notices(for jobs: [Job], at now: Instant) -> [JobSyncCall.Notice] {
-        guard announced.values.contains(where: { $0.until > now }) else { return [] }
+    private mutating func remember(_ settings: StoredSettings, of queue: String) {
+        guard settings.revision > pauses[queue]?.revision ?? 0 else { return }
+        pauses[queue] = settings.values?.isPaused == true ? settings : nil
+    }
+
+    /// Keeps the pause of a record that has moved on, for as long as jobs of its queue stay.
+    mutating func follow(_ tally: inout JobTally) {
+        guard !pauses.isEmpty || !tally.droppedSettings.isEmpty else { return }
+        for (queue, settings) in exchange(&tally.droppedSettings, with: [:]) {
+            remember(settings, of: queue)
+        }
+        for queue in pauses.keys.filter({ tally.queues[$0] == nil }) { pauses[queue] = nil }
+    }
+
+    /// What has just changed in the queues of these jobs, and their pauses.
+    func notices(for jobs: [Job], _ tally: JobTally, at now: Instant) -> [JobSyncCall.Notice] {
+        guard !announced.isEmpty || !pauses.isEmpty || !tally.settings.isEmpty else { return [] }
         return Set(jobs.lazy.map(\.queue)).sorted().compactMap { queue in
-            guard let (settings, until) = announced[queue], until > now else { return nil }
-            return JobSyncCall.Notice(queue: queue, settings: settings, time: until - now)
+            if let (settings, until) = announced[queue], until > now {
+                return JobSyncCall.Notice(queue: queue, settings: settings, time: until - now)
+            }
+            let latest: StoredSettings? = StoredSettings.later(tally.settings[queue], pauses[queue])
+            guard latest?.values?.isPaused == true else { return nil }
+            return JobSyncCall.Notice(queue: queue, settings: latest, time: .zero)
         }
     }
 
@@ -73,6 +96,15 @@ struct Inquiries: Sendable {
         guard var known = others(about: question, replica, at: now) else { return nil }
         let heard = announced[question.queue].flatMap { $0.until > now ? $0.settings : nil }
         known.settings = StoredSettings.later(StoredSettings.later(stored, heard), known.settings)
+        guard let pause = pauses[question.queue] else { return known }
+        let isCutOff: Bool = sources(of: question.queue, replica).contains {
+            !replica.members.answers($0) && replica.members.members[$0]?.isRetired != true
+        }
+        if isCutOff {
+            known.settings = StoredSettings.later(known.settings, pause)
+        } else if known.settings?.values?.isPaused != true {
+            pauses[question.queue] = nil
+        }
         return known
     }
 
@@ -150,5 +182,24 @@ struct Inquiries: Sendable {
             inquiry.known.jobsOfKey = inquiry.known.jobsOfKey ?? answer?.jobsOfKey
             open[question] = inquiry
         }
+    }
+}
+
+extension JobReplication {
+    /// Whether it is known at once that no job has one of these keys, and that they differ.
+    mutating func areNew<Table: JobTable>(
+        _ keys: [Job.ID],
+        in queue: String,
+        _ table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> Bool {
+        for key in keys {
+            let next: JobRecord? = try table.records(after: key.belowKey, limit: 1).first
+            guard next?.job.id.belowKey != key.belowKey,
+                let known = knowledge(of: .init(queue: queue, key: key), table.tally, at: now),
+                known.jobsOfKey == nil
+            else { return false }
+        }
+        return Set(keys.map(\.belowKey)).count == keys.count
     }
 }

@@ -10,8 +10,6 @@ package struct JobReplication: Sendable {
     /// Above every run.
     package static let runLimit: UInt64 = 1 << 48
 
-    /// A call ends with the job that reaches this size.
-    private static let callBytes: Int = 1 << 20
     /// How long a removal may wait, so that one transaction removes many tombstones.
     private static let removalSlack: Duration = .seconds(5)
     /// The time between calls to an idle primary, once the members have stopped changing.
@@ -22,12 +20,11 @@ package struct JobReplication: Sendable {
         let start: Instant
         /// The member's run, as gossip had it at the start.
         let run: UInt64?
-        var jobs: [Job] = []
-        /// Whether a job is not one of those that the member is known to lack.
-        var hasNews: Bool = false
-        var hasContents: Bool = false
+        let load: CallLoad
         var questions: [JobSyncCall.Question] = []
-        /// The start of the sweep, if that was over and the call has all that was unsent.
+        /// Whether it has all that was unsent.
+        var isComplete: Bool = false
+        /// The start of the sweep, if that was over and the call is complete.
         var completedSweep: Instant?
     }
 
@@ -53,6 +50,8 @@ package struct JobReplication: Sendable {
     private var settled: Set<String> = []
     /// The members whose reply a worker waits for.
     private var wanted: Set<String> = []
+    /// The start of the latest complete call that each member has answered.
+    private var flushedAt: [String: Instant] = [:]
     private var changedAt: Instant
 
     /// - `members`: the complete list; a node that still looks for its cluster must not begin.
@@ -114,6 +113,11 @@ package struct JobReplication: Sendable {
         !tally.unsent.keys.contains(where: replica.members.takesJobs)
     }
 
+    /// Whether the member has confirmed all changes from before that time.
+    func hasFlushed(to member: String, since time: Instant) -> Bool {
+        flushedAt[member].map { $0 >= time } == true
+    }
+
     /// Returns what this member and the others know; `nil` while the others are being asked.
     mutating func knowledge(of question: JobSyncCall.Question, _ tally: JobTally, at now: Instant)
         -> JobSyncReply.Knowledge?
@@ -151,12 +155,13 @@ package struct JobReplication: Sendable {
         try table.removeTombstones(by: now, limit: JobSyncCall.entryLimit)
         var deadlines: [Instant?] = [
             try sweep.advance(&replica, by: pageSize, in: &table, at: now),
-            try scrub.advance(to: now, in: &table),
+            try scrub.advance(&replica, in: &table, at: now),
             try table.nextRemoval().map { $0 + Self.removalSlack },
             members.nextChange(after: sweep.start),
             replica.returns.waitEnd.flatMap { $0 > now ? $0 : nil },
         ]
         replica.returns.count(&table.tally, among: replica.members)
+        inquiries.follow(&table.tally)
         inquiries.dropEnded(replica, at: now)
         let asked: Set<String> = exchange(&wanted, with: []).union(inquiries.awaited)
         var all: [String] = Array(asked) + members.troubled
@@ -192,8 +197,9 @@ package struct JobReplication: Sendable {
     private func pause(of peer: Peer, _ member: String, _ tally: JobTally, _ now: Instant)
         -> Duration
     {
-        // Gossip knows only a lower run than the others, if the member's clock was set back.
-        if members.isLongSilent(member, at: now), members.members[member]?.holderState == .away {
+        // A run that gossip does not know may have ended too. A call that hangs in a cut link would
+        // also hold up the next one after the member's return.
+        if !members.answers(member), members.members[member]?.holderState == .away {
             return QueueMembers.restartTime
         }
         if tally.unsent[member] != nil { return peer.isStuck ? QueueBudget.probePause : .zero }
@@ -207,44 +213,27 @@ package struct JobReplication: Sendable {
         from table: inout Table,
         at now: Instant
     ) throws(Table.Failure) -> (JobSyncCall, Call) {
-        var sent = Call(start: now, run: members.members[member]?.run)
-        var call = JobSyncCall(
-            run: replica.run,
-            calleeRun: sent.run,
-            form: members.form(of: member)
-        )
-        var bytes = 0
-        var open: [JobRecord] = try sweep.unsent(to: member, limit: pageSize, in: &table).reversed()
-        while bytes < Self.callBytes, let whole = open.popLast() {
-            var record: JobRecord = whole
-            var contents: [JobContent]?
-            let isLacking =
-                record[member]?.state == .lacking && record.job.replicas.contains(member)
-            if isLacking, !members.isFull(member) {
-                contents = try table.checkedContents(of: &record, upTo: Self.callBytes - bytes)
-                if contents == nil { try table.save(record) }
-                if let rest = whole.suffix(from: record.job.count) { open.append(rest) }
-            }
-            // The member offers the job back, and then learns that its content is needed here.
-            if record.isDamaged { call.calleeRun = nil }
-            let entry = JobSyncCall.Entry(
-                job: record.job.moved(from: now, to: .origin),
-                contents: contents
+        let run: UInt64? = members.members[member]?.run
+        var call = JobSyncCall(run: replica.run, calleeRun: run, form: members.form(of: member))
+        let unsent: [JobRecord] = try sweep.unsent(to: member, limit: pageSize, in: &table)
+        let load =
+            try CallLoad(
+                unsent,
+                limit: pageSize,
+                into: &call,
+                to: member,
+                &replica,
+                &table,
+                at: now
             )
-            bytes += entry.contentBytes + record.job.history.errorBytes * record.job.count
-            sent.jobs.append(record.job)
-            sent.hasNews = sent.hasNews || !isLacking
-            sent.hasContents = sent.hasContents || contents != nil
-            call.entries.append(entry)
-        }
-        call.primaries = members.newestRuns(of: Set(sent.jobs.lazy.map(\.primary)).union([member]))
+        var sent = Call(start: now, run: run, load: load)
+        call.primaries = members.newestRuns(of: Set(load.jobs.lazy.map(\.primary)).union([member]))
         call.peerState = peerState(towards: member, table.tally, at: now)
         call.questions = inquiries.questions(for: member)
-        call.notices = inquiries.notices(for: sent.jobs, at: now)
+        call.notices = inquiries.notices(for: load.jobs, table.tally, at: now)
         sent.questions = call.questions
-        if sweep.isOver, sent.jobs.reduce(0, { $0 + $1.count }) == table.tally.unsent[member] {
-            sent.completedSweep = sweep.start
-        }
+        sent.isComplete = load.jobs.reduce(0) { $0 + $1.count } == table.tally.unsent[member]
+        if sweep.isOver, sent.isComplete { sent.completedSweep = sweep.start }
         return (call, sent)
     }
 
@@ -270,15 +259,15 @@ package struct JobReplication: Sendable {
     ) throws(Table.Failure) -> [JobSeries] {
         guard let call = peers[member]?.call else { return [] }
         peers[member] = Peer(lastCall: now, isStuck: true)
-        guard let reply, let answers = reply.answers(to: call.jobs) else {
+        guard let reply, let answers = reply.answers(to: call.load.jobs) else {
             // Jobs that have waited for this answer may go on.
             if members.answers(member) { beginSweep(at: now) }
             replica.members.noteSilence(of: member, since: call.start, hasFailed: true)
             replica.returns.noteOpenCall(to: member, since: call.start, at: now)
-            try place(call.jobs.map(\.ids), in: &table, at: now)
+            try place(call.load.jobs.map(\.ids), in: &table, at: now)
             return []
         }
-        peers[member]?.isStuck = reply.isFull && !call.jobs.isEmpty && !call.hasNews
+        peers[member]?.isStuck = reply.isFull && !call.load.jobs.isEmpty && !call.load.hasNews
         hear(reply, to: call, from: member, at: now)
         // The member has restarted since it replied, perhaps with another disk.
         let run = members.members[member]?.run
@@ -288,11 +277,15 @@ package struct JobReplication: Sendable {
         {
             settled.insert(member)
         }
+        if call.isComplete {
+            flushedAt[member] = call.start
+            if members.answers(member) { replica.returns.uninformed.remove(member) }
+        }
         var copied: [JobSeries] = []
         for (sent, answer) in answers {
             copied += try replica.take(answer, to: sent, from: (member, reply.run), &table, at: now)
         }
-        if call.hasContents, !reply.isFull, !copied.isEmpty { copyingCalls += 1 }
+        if call.load.hasContents, !reply.isFull, !copied.isEmpty { copyingCalls += 1 }
         return copied
     }
 

@@ -139,9 +139,11 @@ struct JobScrub: Sendable {
     }
 
     /// Takes the next steps, and returns when more are due.
-    mutating func advance<Table: JobTable>(to now: Instant, in table: inout Table)
-        throws(Table.Failure) -> Instant?
-    {
+    mutating func advance<Table: JobTable>(
+        _ replica: inout Replica,
+        in table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> Instant? {
         if nextStep <= now { try read(&table, at: now) }
         guard !table.tally.primaries.isEmpty else { return nil }
         guard !table.tally.damaged.isEmpty else { return nextStep }
@@ -150,6 +152,7 @@ struct JobScrub: Sendable {
             for id in table.tally.damaged.keys.sorted().prefix(Self.stepJobs) {
                 guard var record = try table.record(JobSeries(id)) else { continue }
                 record.offerAgain()
+                replica.place(&record, at: now)
                 try table.save(record)
             }
         }

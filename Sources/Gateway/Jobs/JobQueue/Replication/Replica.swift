@@ -34,6 +34,10 @@ struct Replica: Sendable {
         if job.primary != record.job.primary, record[job.primary]?.state == .lacking {
             record[job.primary]?.state = .behind
         }
+        // A dead letter without a payload needs none to be sent, and a retry asks for it anew.
+        if job.isLost != record.job.isLost {
+            for index in record.copies.indices { record.copies[index].state = .behind }
+        }
         record.job = job
         record.job.history.complete(from: former)
         if job.phase == .done {
@@ -76,7 +80,8 @@ struct Replica: Sendable {
         // The disk may have been another member's.
         if record[name] != nil { record[name] = nil }
         if record.endedAt == nil { addReplicas(to: &record) }
-        for (index, copy) in record.copies.enumerated() where copy.state == .current {
+        for (index, copy) in record.copies.enumerated()
+        where copy.state == .current || record.isDamaged {
             let present = members.members[copy.member]?.run ?? copy.run
             if copy.ownRun != epoch || copy.run != present || members.hasRestarted(since: copy) {
                 record.copies[index].state = .behind
@@ -149,9 +154,13 @@ struct Replica: Sendable {
     ) throws(Table.Failure) -> JobSyncReply.Answer {
         let job = entry.job.moved(from: .origin, to: now)
         var record = known ?? JobRecord(job)
+        var contents: [JobContent]? = entry.contents
+        if contents != nil { record.isDamaged = false }
         if known == nil || job.supersedes(record.job) {
-            if mustKeep(job), known == nil || record.endedAt != nil, entry.contents == nil {
-                return .lacking(job.count)
+            if mustKeep(job), known == nil || record.endedAt != nil, contents == nil {
+                guard job.isLost, job.count == 1 else { return .lacking(job.count) }
+                contents = [.lost]
+                record.isDamaged = true
             }
             replace(&record, by: job, at: now)
             // Otherwise members whose tombstones are gone would pass one around for ever.
@@ -159,7 +168,6 @@ struct Replica: Sendable {
                 record.copies = []
             }
         }
-        if entry.contents != nil { record.isDamaged = false }
         let isNewer = record.job.supersedes(job)
         // If either side has restarted since the call was made, the caller may have lost its disk.
         // Its copy then counts as behind, so that this member sends it the job again.
@@ -171,9 +179,9 @@ struct Replica: Sendable {
             at: now
         )
         place(&record, at: now)
-        try table.save(record, contents: entry.contents)
+        try table.save(record, contents: contents)
         if isNewer { return .newer(record.job.moved(from: now, to: .origin)) }
-        return record.isDamaged ? .lacking(job.count) : .stored(job.count)
+        return record.needsRepair ? .lacking(job.count) : .stored(job.count)
     }
 
     /// Whether a member that drains wants this one to tell the other replicas of a job's end.
@@ -226,6 +234,7 @@ struct Replica: Sendable {
     /// - `isAwaited`: whether a client waits for a second copy, which then awaits no restart.
     mutating func place(_ record: inout JobRecord, isAwaited: Bool = false, at now: Instant) {
         guard record.endedAt == nil else { return placeTombstone(&record, at: now) }
+        if record.needsRepair { giveUpIfLost(&record, at: now) }
         let replicas = record.job.replicas
         let queue = record.job.queue
         let holders =
@@ -237,7 +246,7 @@ struct Replica: Sendable {
             return
         }
         func isCurrent(_ member: String) -> Bool {
-            guard member != name else { return !record.isDamaged }
+            guard member != name else { return !record.needsRepair }
             return record[member]?.state == .current && record[member]?.ownRun == epoch
         }
         // A cloned disk drops its copy: the replicas would never tell the clone of the job's end.
@@ -255,7 +264,7 @@ struct Replica: Sendable {
         }
         if !missing.isEmpty, !waits {
             change(&record, at: now) { $0.keep(at: Set($0.replicas + missing)) }
-            for member in missing { record[member]?.state = .lacking }
+            for member in missing where !record.job.isLost { record[member]?.state = .lacking }
         } else if server != name {
             // A holder that does not answer would leave the job without a primary.
             guard isCurrent(server), members.answers(server) else { return }
@@ -265,6 +274,24 @@ struct Replica: Sendable {
         {
             change(&record, at: now) { $0.keep(at: Set(holders)) }
         }
+    }
+
+    /// Makes a dead letter of a damaged job that no other replica has either.
+    ///
+    /// It then moves without a payload. The damaged copies stay, so a retry looks at them again.
+    private func giveUpIfLost(_ record: inout JobRecord, at now: Instant) {
+        doubtCopies(of: &record)
+        let isLost: Bool = record.copies.allSatisfy {
+            $0.state == .lacking && members.answers($0.member)
+                || !record.job.replicas.contains($0.member)
+                || members.members[$0.member]?.isRetired == true
+        }
+        // A worker may have had a good copy.
+        let isRunning: Bool = record.job.phase == .running && record.job.deadline > now
+        guard isLost, !isRunning, record.job.settings == nil, claim(&record, at: now) else {
+            return
+        }
+        change(&record, at: now) { $0.lose(at: now) }
     }
 
     /// Has the present holders keep a tombstone: for its idempotency key, or for an absent replica.

@@ -13,6 +13,8 @@ struct Returns: Sendable {
 
     /// The primaries that have not yet heard all that was done with their jobs here.
     private var overruled: Set<String> = []
+    /// The members that were silent while their jobs changed here, until a call has told them all.
+    var uninformed: Set<String> = []
     private var counted: [String: UInt64] = [:]
     /// What each member has last counted of this one, and in which of its runs.
     private var told: [String: (run: UInt64, absences: UInt64)] = [:]
@@ -34,8 +36,11 @@ struct Returns: Sendable {
         overruled.formUnion(exchange(&tally.overruled, with: []))
         for member in overruled where tally.unsent[member] == nil || !members.answers(member) {
             overruled.remove(member)
-            if tally.unsent[member] != nil { counted[member, default: 0] += 1 }
+            guard tally.unsent[member] != nil else { continue }
+            counted[member, default: 0] += 1
         }
+        for member in tally.unsent.keys where !members.answers(member) { uninformed.insert(member) }
+        if !uninformed.isEmpty { uninformed = uninformed.filter { tally.unsent[$0] != nil } }
         if !sighted.isEmpty { sighted = sighted.filter { !members.answers($0) } }
     }
 

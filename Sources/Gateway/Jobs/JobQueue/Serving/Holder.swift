@@ -65,6 +65,9 @@ package struct Holder: Sendable {
     private var replication: JobReplication
     private var workers = WaitingWorkers()
     private var senders = WaitingSenders()
+    private var timers = JobTimers()
+    private var nextTimer: Instant?
+    private var confirmations = WaitingOperators()
     /// The requests that wait for what other members know.
     private var deferred: [(request: QueueRequest, ticket: Ticket)] = []
     /// Leases to give back as soon as the replicas of their jobs have answered.
@@ -97,8 +100,10 @@ package struct Holder: Sendable {
     private var name: String { replication.name }
 
     package var nextDeadline: Instant? {
-        [replication.nextDeadline, workers.nextDeadline, senders.nextDeadline]
-            .compactMap(\.self).min()
+        [
+            replication.nextDeadline, workers.nextDeadline, senders.nextDeadline,
+            confirmations.nextDeadline, nextTimer,
+        ].compactMap(\.self).min()
     }
 
     package func run(of member: String) -> UInt64? { members.members[member]?.run }
@@ -172,10 +177,13 @@ package struct Holder: Sendable {
             try replication.place(senders.uncopied, areAwaited: true, in: &table, at: now)
         }
         outputs += try workers.serve(by: &replication, in: &table, at: now)
+        if !refusesAll { try timers.advance(replication.requests.replica, in: &table, at: now) }
         for (member, call) in try replication.advance(to: now, in: &table) {
             outputs.append(.call(call, member: member))
         }
-        // The sweep may have taken jobs over.
+        nextTimer = refusesAll ? nil : timers.nextDeadline(table.tally)
+        outputs += confirmations.serve(by: replication, table.tally, at: now)
+        // Leases may have ended, and the sweep may have taken jobs over.
         workers.wake(Swift.exchange(&table.tally.changedQueues, with: []), at: now)
         outputs += senders.serve(at: now) { [members, name] in
             members.mayGetPartner(for: name, in: $0)
@@ -216,6 +224,9 @@ package struct Holder: Sendable {
             replication.inquiries.learn(settings, of: queue, at: now)
             workers.wake([queue], at: now)
             return .outcomes(members.servers(of: queue).map { .ask($0) })
+        case .confirm:
+            confirmations.add(ticket, in: queue, at: now)
+            return nil
         case .purge(let purge):
             return try replication.requests.purge(purge, in: queue, &table, at: now)
         case _ where request.isReading: return try read(request, in: &table, at: now)
@@ -237,7 +248,7 @@ package struct Holder: Sendable {
             return try requests.acknowledge(tokens, in: queue, &table, at: now)
         case .extend(let tokens, let chosen, let worker):
             let duration: Duration =
-                chosen ?? table.tally.settings[queue]?.values?.lease ?? QueueSettings.standardLease
+                chosen ?? table.tally.settings[queue]?.values?.lease ?? QueueOption.lease.standard
             workers.note(worker, of: queue, busyFor: duration, at: now)
             workers.progress.know(queue, at: now)
             return try requests.extend(tokens, by: duration, in: &table, at: now)
@@ -295,7 +306,9 @@ package struct Holder: Sendable {
     ) throws(Table.Failure) -> QueueReply? {
         let queue = asked.request.queue
         let keys: [Job.ID] = jobs.keys
-        if keys.count > 1, try !areNew(keys, in: queue, &table, at: now) { return .separate }
+        if keys.count > 1, try !replication.areNew(keys, in: queue, &table, at: now) {
+            return .separate
+        }
         let key: Job.ID? = keys.count == 1 ? keys[0] : nil
         if let key, let count = try table.jobs(reusingKeyOf: key) {
             return .refused(.keyReused, limit: count)
@@ -341,28 +354,6 @@ package struct Holder: Sendable {
         return nil
     }
 
-    /// Whether it is known at once that no job has one of these keys, and that they differ.
-    private mutating func areNew<Table: JobTable>(
-        _ keys: [Job.ID],
-        in queue: String,
-        _ table: inout Table,
-        at now: Instant
-    ) throws(Table.Failure) -> Bool {
-        for key in keys {
-            guard
-                try table.records(after: key.belowKey, limit: 1).first?.job.id.belowKey
-                    != key.belowKey,
-                let known = replication.knowledge(
-                    of: .init(queue: queue, key: key),
-                    table.tally,
-                    at: now
-                ),
-                known.jobsOfKey == nil
-            else { return false }
-        }
-        return Set(keys.map(\.belowKey)).count == keys.count
-    }
-
     // MARK: Reading
 
     /// Answers a request that changes nothing, so that it needs no commit; `later` for others.
@@ -381,7 +372,12 @@ package struct Holder: Sendable {
             : [request.queue]
         var counts: [QueueCount] = []
         for queue in all.sorted() {
-            var count = try requests.count(queue, in: &table, at: now)
+            var count = try requests.count(
+                queue,
+                standsIn: request.form >= .third,
+                in: &table,
+                at: now
+            )
             count.workers = workers.count(of: queue, at: now)
             count.standstill = workers.progress.standstill(of: count, at: now)
             if count != QueueCount(queue: queue) { counts.append(count) }

@@ -109,6 +109,8 @@ package struct JobRequests: Sendable {
     }
 
     /// Leases the jobs that have been due for longest: this member's, and those of a gone primary.
+    ///
+    /// It leaves those that are overdue to `JobTimers`.
     package func lease<Table: JobTable>(
         from queue: String,
         limit: Int,
@@ -126,14 +128,15 @@ package struct JobRequests: Sendable {
         var leased: [Leased] = []
         var bytes = 0
         while leased.count < limit, bytes < room, let former = due.popLast() {
-            // A lease that has run out is a failure.
-            var record = former.prefix(former.job.phase == .running ? 1 : limit - leased.count)
+            guard former.job.deadline > now else {
+                table.tally.blockedQueues.insert(queue)
+                continue
+            }
+            var record: JobRecord = former.prefix(limit - leased.count)
             if !replica.mayHandOut(record, at: now) || !replica.claim(&record, at: now) {
                 // The sweep after a start may be far from this job, whose turn has come.
                 replica.doubtCopies(of: &record)
-            } else if isReady(&record, at: now),
-                let contents = try table.checkedContents(of: &record, upTo: room - bytes)
-            {
+            } else if let contents = try table.checkedContents(of: &record, upTo: room - bytes) {
                 replica.change(&record, at: now) { $0.lease(for: duration, to: worker, at: now) }
                 bytes += contents.reduce(0) { $0 + $1.size }
                 leased += leases(of: record.job, contents, for: duration, at: now)
@@ -163,17 +166,6 @@ package struct JobRequests: Sendable {
                 duration: duration
             )
         }
-    }
-
-    /// False if a due job must pause after an expired lease, or becomes a dead letter.
-    private func isReady(_ record: inout JobRecord, at now: Instant) -> Bool {
-        if case .running(let end, _) = record.job.state {
-            replica.change(&record, at: now) { $0.fail(at: end, .expiry) }
-        }
-        if record.job.phase == .waiting, record.job.expiry <= now {
-            replica.change(&record, at: now) { $0.change(to: .dead(since: now)) }
-        }
-        return if case .waiting(let due) = record.job.state { due <= now } else { false }
     }
 
     /// What a worker waits for that has got no job.

@@ -98,7 +98,7 @@ extension JobRequests {
         let content: JobContent? = try table.checkedContents(of: &record)?.first
         return JobView(
             job: record.job.moved(from: now, to: .origin),
-            state: record.isDamaged ? .damaged : record.job.shownState(at: now),
+            state: record.needsRepair ? .damaged : record.job.shownState(at: now),
             content: content
         )
     }
@@ -250,7 +250,7 @@ extension JobRequests {
         }
         return .purged(
             count,
-            next: page.jobCount < limit ? nil : page.last?.singles.last?.job.position
+            next: page.jobCount < limit ? nil : page.last?.lastPosition
         )
     }
 }

@@ -25,6 +25,7 @@ extension JobRequests {
                 let isOver: Bool =
                     leases > token.lease
                     || leases == token.lease && (phase == .waiting || phase == .dead)
+                        && !record.job.hasLapsed
                 outcomes += repeatElement(isOver || !isJob ? .outdated : .changed, count: ids.count)
                 guard isJob, phase != .done else { continue }
                 replica.change(&record, at: now) { $0.finish(at: now) }
@@ -94,6 +95,7 @@ extension JobRequests {
                 var outcome: Outcome = isUnknown ? .outdated : .ask(token.member)
                 if let record, record.job.settings == nil {
                     outcome = try change(record, in: &table, at: now) { job in
+                        job.resumeLease()
                         guard job.phase == .running, job.leases == token.lease else { return false }
                         body(&job)
                         return true

@@ -25,13 +25,10 @@ package struct QueueCount: Equatable, Sendable {
     package var standstill: Duration?
     /// The parts of these numbers that the member has counted for primaries which seem gone.
     var standIns: [String: QueueCount] = [:]
+    /// The members that have yet to hear what was done with their jobs while they were silent.
+    var overruled: Set<String> = []
 
-    /// Leaves out the jobs of primaries that have counted for themselves, and so were only slow.
-    package func without(jobsOf hasCounted: (String) -> Bool) -> QueueCount {
-        var count: QueueCount = self
-        for (primary, part) in standIns where hasCounted(primary) { count.add(part, times: -1) }
-        return count
-    }
+    package var jobs: Int { waiting + running + delayed + dead }
 
     fileprivate mutating func add(_ part: QueueCount, times factor: Int = 1) {
         waiting += factor * part.waiting
@@ -41,6 +38,52 @@ package struct QueueCount: Equatable, Sendable {
         failing += factor * part.failing
         onOneDisk += factor * part.onOneDisk
         bytes += factor * part.bytes
+    }
+}
+
+/// The parts of all members, without the jobs that two of them have counted.
+package struct QueueCounts: Sendable {
+    package private(set) var parts: [QueueCount] = []
+    /// The members whose jobs were left to their replicas, which may lack some.
+    package private(set) var outdated: Set<String> = []
+
+    package init(_ replies: [String: QueueReply]) {
+        var byQueue: [String: [String: QueueCount]] = [:]
+        for case (let member, .counts(let counts, _)) in replies {
+            for count in counts { byQueue[count.queue, default: [:]][member] = count }
+        }
+        for counts in byQueue.values {
+            let ignored: Set<String> = Self.outdated(among: counts)
+            for (member, whole) in counts {
+                var count: QueueCount = whole
+                // A primary that has counted for itself was only slow.
+                for (primary, part) in whole.standIns
+                where replies[primary] != nil && !ignored.contains(primary) {
+                    count.add(part, times: -1)
+                }
+                if ignored.contains(member) {
+                    if whole.jobs > 0 { outdated.insert(member) }
+                    count.add(count, times: -1)
+                    count.oldest = nil
+                }
+                parts.append(count)
+            }
+        }
+    }
+
+    /// After a partition, each side may have overruled the other; one of them must count.
+    private static func outdated(among counts: [String: QueueCount]) -> Set<String> {
+        func accusers(of member: String) -> [String] {
+            counts.filter { $1.overruled.contains(member) }.map(\.key)
+        }
+        var outdated: Set<String> = []
+        for member in counts.keys.sorted(by: {
+            (accusers(of: $0).count, $0) > (accusers(of: $1).count, $1)
+        })
+        where !outdated.isSuperset(of: accusers(of: member)) {
+            outdated.insert(member)
+        }
+        return outdated
     }
 }
 
@@ -68,8 +111,16 @@ package struct JobHoldings: Equatable, Sendable {
 extension JobRequests {
     /// Counts the jobs whose primary is this member.
     ///
-    /// If a job's primary is gone, the reachable replica with the first name counts the job.
-    func count<Table: JobTable>(_ queue: String, in table: inout Table, at now: Instant)
+    /// If a job's primary is gone, the reachable replica with the first name counts the job. So it
+    /// does until a primary that has returned knows which jobs were taken over.
+    ///
+    /// - `standsIn`: false if the reply cannot tell such jobs from the member's own.
+    func count<Table: JobTable>(
+        _ queue: String,
+        standsIn: Bool,
+        in table: inout Table,
+        at now: Instant
+    )
         throws(Table.Failure) -> QueueCount
     {
         var count = QueueCount(queue: queue)
@@ -79,11 +130,20 @@ extension JobRequests {
             let hasRestarted = reachablePartners(of: group).contains { $0.member == group.primary }
             count.onOneDisk += hasRestarted ? group.jobs : 0
         }
-        for primary in served(table.tally, in: queue, at: now) {
+        count.overruled = replica.returns.uninformed.filter { member in
+            // A former holder may not know that it is a replica no longer.
+            let mayBeDropped: Bool = !replica.members.holders(of: queue).contains(member)
+            return all.contains { mayBeDropped || $0.partners.contains { $0.member == member } }
+        }
+        let served: [String] = served(table.tally, in: queue, at: now)
+        for primary in table.tally.primaries(in: queue)
+        where served.contains(primary) || standsIn && count.overruled.contains(primary) {
             let groups = all.filter { group in
                 group.primary == primary
                     && (primary == replica.name
-                        || reachablePartners(of: group).allSatisfy { $0.member > replica.name })
+                        || reachablePartners(of: group).allSatisfy {
+                            $0.member > replica.name || $0.member == primary
+                        })
             }
             guard !groups.isEmpty else { continue }
             let scheduled = groups.reduce(0) { $0 + $1.scheduled }

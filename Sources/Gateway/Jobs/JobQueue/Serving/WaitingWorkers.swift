@@ -29,7 +29,7 @@ struct WaitingWorkers: Sendable {
     private static let memory: Duration = .seconds(5)
     /// Bytes that one transaction leases from a queue.
     private static let leaseBytes: Int = 8 << 20
-    /// Jobs that one transaction may look at in vain for a queue, such as expired ones.
+    /// Jobs that one transaction may look at in vain for a queue, such as damaged ones.
     private static let searchLimit: Int = 1_000
 
     private var byQueue: [String: QueueWaits] = [:]
@@ -131,7 +131,7 @@ struct WaitingWorkers: Sendable {
         let settings: QueueSettings? = known?.settings?.values
         var prospect = JobRequests.Prospect(isHeld: known == nil)
         if known != nil, settings?.isPaused != true {
-            let lease: Duration = settings?.lease ?? QueueSettings.standardLease
+            let lease: Duration = settings?.lease ?? QueueOption.lease.standard
             let (leases, hasMore) = try Self.lease(
                 to: waiting.waits,
                 of: queue,

@@ -73,6 +73,9 @@ package struct JobRecord: Equatable, Sendable {
 
     package var remembersKey: Bool { job.phase == .done && job.id.hasKey }
 
+    /// Whether another replica may have a good copy of the damaged content.
+    var needsRepair: Bool { isDamaged && !job.isLost }
+
     /// Whether a worker may get the job once it is due.
     package var isScheduled: Bool {
         endedAt == nil && job.phase != .dead && !isDamaged && job.settings == nil
@@ -117,6 +120,11 @@ package struct JobPosition: Comparable, Sendable {
     package static func < (one: JobPosition, other: JobPosition) -> Bool {
         (one.turn, one.phase.rawValue, one.id) < (other.turn, other.phase.rawValue, other.id)
     }
+}
+
+extension JobRecord {
+    /// That of the last job of the series.
+    var lastPosition: JobPosition { job.part(job.count - 1..<job.count).position }
 }
 
 extension Job {

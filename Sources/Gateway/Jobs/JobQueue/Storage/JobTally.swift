@@ -40,10 +40,16 @@ package struct JobTally: Sendable {
     package private(set) var keys: Int = 0
     /// The settings of each queue, also those of tombstones.
     private(set) var settings: [String: StoredSettings] = [:]
-    /// The queue of each damaged record.
+    /// The queue of each record that needs repair.
     private(set) var damaged: [Job.ID: String] = [:]
     /// For each queue, the latest error among those of failing jobs and dead letters.
     private(set) var errors: [String: JobHistory.Failure] = [:]
+
+    /// For each queue and member, the cancelled jobs whose end that member has not confirmed.
+    private(set) var unconfirmedEnds: [String: [String: Int]] = [:]
+    /// Changes of jobs make these times earlier, and `JobTimers` makes them later.
+    var times: [String: QueueTimes] = [:]
+    var firstTime: Instant = .distantFuture
 
     // What has happened since the reader has last emptied these.
 
@@ -52,6 +58,10 @@ package struct JobTally: Sendable {
     /// The primaries with a job that was finished or taken over here, and which must hear of that.
     var overruled: Set<String> = []
     var newlyDamaged: [Job] = []
+    /// The queues in which a worker has met a job that is overdue.
+    var blockedQueues: Set<String> = []
+    /// The settings whose record was deleted.
+    var droppedSettings: [String: StoredSettings] = [:]
 
     package init() {}
 
@@ -63,6 +73,10 @@ package struct JobTally: Sendable {
         // Each record is saved six times, and most of these change few sums.
         if let next { countUnsent(of: next.record, beyond: former?.record, by: 1) }
         if let former { countUnsent(of: former.record, beyond: next?.record, by: -1) }
+        if let record = next?.record, record.isScheduled, !record.isTimed(like: former?.record) {
+            times[record.job.queue, default: QueueTimes()].note(record.job)
+            firstTime = min(firstTime, record.job.deadline)
+        }
         if let former, let next, former.bytes == next.bytes,
             former.record.isCounted(like: next.record)
         {
@@ -75,15 +89,17 @@ package struct JobTally: Sendable {
             note(record, after: former?.record)
         } else if let job = former?.record.job {
             damaged[job.id] = nil
-            if job.settings != nil { settings[job.queue] = nil }
+            guard let dropped = job.settings else { return }
+            settings[job.queue] = nil
+            droppedSettings[job.queue] = dropped
         }
     }
 
     private mutating func note(_ record: JobRecord, after former: JobRecord?) {
         let job: Job = record.job
-        if record.isDamaged != (former?.isDamaged ?? false) {
-            damaged[job.id] = record.isDamaged ? job.queue : nil
-            if record.isDamaged, former != nil { newlyDamaged.append(job) }
+        if record.needsRepair != (former?.needsRepair ?? false) {
+            damaged[job.id] = record.needsRepair ? job.queue : nil
+            if record.needsRepair, former?.isDamaged == false { newlyDamaged.append(job) }
         }
         if let values = job.settings {
             settings[job.queue] = values
@@ -121,6 +137,7 @@ package struct JobTally: Sendable {
         let record = entry.record
         let jobs: Int = sign * record.job.count
         if record.remembersKey { keys += jobs }
+        if record.job.history.isCancelled { countUnconfirmed(of: record, by: jobs) }
         guard record.endedAt == nil else { return }
         primaries.add(jobs, to: record.job.primary)
         guard record.job.settings == nil else { return }
@@ -132,6 +149,15 @@ package struct JobTally: Sendable {
         }
         queues[record.job.queue] = nil
         errors[record.job.queue] = nil
+        times[record.job.queue] = nil
+    }
+
+    private mutating func countUnconfirmed(of record: JobRecord, by jobs: Int) {
+        let queue: String = record.job.queue
+        for copy in record.copies where copy.state != .current {
+            unconfirmedEnds[queue, default: [:]].add(jobs, to: copy.member)
+        }
+        if unconfirmedEnds[queue]?.isEmpty == true { unconfirmedEnds[queue] = nil }
     }
 }
 
@@ -142,6 +168,11 @@ extension JobRecord {
 
     fileprivate var partners: [JobTally.Partner] {
         copies.filter(isPartner).map { JobTally.Partner(member: $0.member, run: $0.run) }
+    }
+
+    fileprivate func isTimed(like other: JobRecord?) -> Bool {
+        guard let other, other.isScheduled else { return false }
+        return job.state == other.job.state && job.term == other.job.term
     }
 
     /// Whether both records are scheduled jobs of one group.

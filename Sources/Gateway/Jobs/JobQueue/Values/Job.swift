@@ -100,6 +100,18 @@ package struct Job: Equatable, Sendable {
         }
     }
 
+    /// When a lease runs out, or a waiting job becomes a dead letter.
+    var deadline: Instant {
+        switch state {
+        case .waiting(let due): max(due, expiry)
+        case .running(let end, _): end
+        case .dead, .done: .distantFuture
+        }
+    }
+
+    /// Whether it is a dead letter because no member has a good copy.
+    package var isLost: Bool { phase == .dead && history.isLost }
+
     /// Whether three attempts have failed; at the default back-off, that takes 15 to 30 s.
     var isFailing: Bool { phase == .waiting && attempt >= 3 || phase == .running && attempt > 3 }
 
@@ -165,6 +177,33 @@ package struct Job: Equatable, Sendable {
         change(to: .waiting(due: time + (delay ?? options.pause(after: attempt, of: id))))
     }
 
+    /// Ends a lease that has run out as failed, and a job that has expired as a dead letter.
+    mutating func passDeadline(at now: Instant) {
+        if case .running(let end, _) = state { fail(at: end, .expiry) }
+        if phase == .waiting, deadline <= now { change(to: .dead(since: now)) }
+    }
+
+    /// Whether the latest lease has run out, and nothing has happened to the job since.
+    var hasLapsed: Bool {
+        guard phase == .waiting || phase == .dead, let last = history.failures.last else {
+            return false
+        }
+        return last.attempt == attempt && last.time > history.since ?? .distantFuture
+            && last.error == FailureReport.expiry.error
+    }
+
+    /// Lets a lease that has lapsed go on, since its worker was only late.
+    mutating func resumeLease() {
+        guard hasLapsed, let lapse = history.failures.popLast() else { return }
+        change(to: .running(until: lapse.time, place: nil))
+    }
+
+    mutating func lose(at now: Instant) {
+        history.worker = nil
+        history.noteFailure(.damage, of: attempt, at: now)
+        change(to: .dead(since: now))
+    }
+
     /// Ends a lease as if it had not been given.
     mutating func giveBack(at now: Instant) {
         guard case .running(_, let place) = state else { return }
@@ -201,13 +240,12 @@ package struct Job: Equatable, Sendable {
 package struct JobOptions: Equatable, Sendable {
     private static let longestPause: Duration = .seconds(3_600)
 
-    package var delay: Duration = .zero
+    package var delay: Duration = QueueOption.delay.standard
     /// The time after the delay from which the job becomes a dead letter instead of being leased.
-    package var ttl: Duration = .seconds(168 * 3_600)
-    /// With the default back-off, these attempts take more than a day.
-    package var attemptLimit: Int = 60
+    package var ttl: Duration = QueueOption.ttl.standard
+    package var attemptLimit: Int = QueueOption.attempts.standard
     /// The longest pause after the first attempt; it doubles with each further one.
-    package var backoff: Duration = .seconds(10)
+    package var backoff: Duration = QueueOption.backoff.standard
 
     package init() {}
 

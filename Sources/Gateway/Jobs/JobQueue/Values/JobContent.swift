@@ -12,6 +12,9 @@ package struct JobContent: Equatable, Sendable {
     /// Bytes of the names and values of a job's attributes together.
     package static let attributeBytes: Int = 64 << 10
 
+    /// What a member stores of a job that has no good copy; it fails its check.
+    static let lost = JobContent([], encodedAttributes: [], checksum: 1)
+
     package let payload: [UInt8]
     /// The attributes as they are stored and sent; empty without any.
     package let encodedAttributes: [UInt8]

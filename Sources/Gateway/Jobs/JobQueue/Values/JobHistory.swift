@@ -27,6 +27,12 @@ package struct JobHistory: Equatable, Sendable {
     /// Whether an operator has ended the job; members of 0.6.0 do not keep this.
     package var isCancelled: Bool = false
 
+    /// Whether the job was given up for want of a good copy; no worker has reported that failure.
+    package var isLost: Bool {
+        isGivenUp && failures.last?.worker == nil
+            && failures.last?.error == FailureReport.damage.error
+    }
+
     var errorBytes: Int { failures.reduce(0) { $0 + $1.error.utf8.count } }
 
     mutating func move(by time: Duration) {
@@ -55,6 +61,7 @@ package struct FailureReport: Equatable, Sendable {
     package static let errorLimit: Int = 1_024
 
     static let expiry = FailureReport(error: "The lease ran out.")
+    static let damage = FailureReport(error: "Every copy of the job is damaged.", isFinal: true)
     static let freed = FailureReport(error: "An operator has ended the lease.")
 
     package let error: String

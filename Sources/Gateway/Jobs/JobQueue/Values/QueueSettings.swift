@@ -40,9 +40,6 @@ package struct JobChoices: Equatable, Sendable {
 
 /// What an operator may set for a queue.
 package struct QueueSettings: Equatable, Sendable {
-    /// The lease if neither the worker nor the queue names one.
-    package static let standardLease: Duration = .seconds(30)
-
     /// For the jobs that are added from now on.
     package var defaults = JobChoices()
     package var lease: Duration?
@@ -105,18 +102,11 @@ package struct SettingsChange: Equatable, Sendable {
     func applied(to former: StoredSettings?) -> StoredSettings {
         guard let values else { return StoredSettings(nil, revision: revision) }
         var next: QueueSettings = former?.values ?? QueueSettings()
-        for field in fields {
-            switch field {
-            case .lease: next.lease = values.lease
-            case .delay: next.defaults.delay = values.defaults.delay
-            case .ttl: next.defaults.ttl = values.defaults.ttl
-            case .attempts: next.defaults.attemptLimit = values.defaults.attemptLimit
-            case .backoff: next.defaults.backoff = values.defaults.backoff
-            case .sqsWait: next.sqsWait = values.sqsWait
-            case .maxWait: next.maxWait = values.maxWait
-            case .paused: next.isPaused = values.isPaused
-            }
+        for option in QueueOption.all where fields.contains(option.field) {
+            next[keyPath: option.place] = values[keyPath: option.place]
         }
+        if fields.contains(.attempts) { next.defaults.attemptLimit = values.defaults.attemptLimit }
+        if fields.contains(.paused) { next.isPaused = values.isPaused }
         return StoredSettings(next == QueueSettings() ? nil : next, revision: revision)
     }
 }

@@ -57,6 +57,15 @@ package struct Problem: Error, Equatable, Sendable {
         return problem
     }
 
+    /// The same problem of one element of an array, which its sentence and its field name.
+    package func inElement(_ index: Int, of array: String) -> Problem {
+        let place: String = "\(array)[\(index)]"
+        var problem = self
+        problem.body.detail = "\(place): \(body.detail)"
+        problem.body.field = body.field.map { "\(place).\($0)" } ?? place
+        return problem
+    }
+
     /// The same problem with a further sentence.
     package func adding(_ sentence: String) -> Problem {
         var problem = self

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayAPI
 package import JSONText
 
 /// Reads the members of the JSON object in a request's body; every refusal names the member.
@@ -134,6 +135,27 @@ package struct JSONBodyReader {
             numbers.append(try unsigned(field))
         }
         return numbers
+    }
+
+    /// Returns where the first objects of an array lie, for `enterObject(in:)`.
+    package mutating func objects(_ field: String, readingAtMost limit: Int) throws(Problem)
+        -> [Range<Int>]
+    {
+        try expect(.array, field, "an array of objects")
+        try take { reader throws(JSONError) in try reader.enterArray() }
+        var ranges: [Range<Int>] = []
+        var index: Int = 0
+        while try take({ reader throws(JSONError) in try reader.nextElement() }) {
+            do throws(Problem) {
+                try expect(.object, "The element", "an object")
+                let range = try take { reader throws(JSONError) in try reader.skip() }
+                if index < limit { ranges.append(range) }
+            } catch {
+                throw error.with(\.field, nil).inElement(index, of: field)
+            }
+            index += 1
+        }
+        return ranges
     }
 
     /// Enters the next value if it is an object; `nextInnerName()` then reads its members.
