@@ -97,6 +97,11 @@ enum Program {
         for variable in configuration.given.mistypedVariables {
             StandardError.say("unknown variable \(variable.name); did you mean \(variable.meant)?")
         }
+        if configuration.given.hidesGuards {
+            StandardError.say(
+                "--site or PINGD_SITE replaces the file's rules, and with them a guard"
+            )
+        }
         let isInUnit: Bool = ListenerStore.capacity(in: environment) > 0
         try StandardOutput.write(configuration.report(isInUnit: isInUnit))
     }

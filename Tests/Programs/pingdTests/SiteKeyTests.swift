@@ -231,6 +231,7 @@ import Testing
         #expect(ann.body.contains("\nremote-user: ann\n") && ann.body.hasSuffix("order"))
         #expect(!ann.body.contains("forged") && !ann.body.contains("x-other"))
         #expect(["app=1", "a=1", "b=2"].allSatisfy { ann.head.contains("\nset-cookie: \($0)\n") })
+        #expect(ann.head.contains("\ncache-control: private"))
         let nameless = try visit(
             way,
             "a.test/admin",
@@ -240,6 +241,8 @@ import Testing
         #expect(nameless.status == 200 && !nameless.body.contains("remote"))
         let old = try visit(way, "a.test/admin", "Cookie: session=old")
         #expect(old.status == 302 && old.head.contains("login.test") && old.head.contains("c=3"))
+        #expect(old.head.contains("\ncache-control: no-store\n"))
+        #expect(try visit(way, "fixed.test/.well-known/acme-challenge/x").status == 204)
         for session in ["error", "nonsense", "cut", "huge", "upgrade"] {
             let seen = try visit(way, "a.test/admin", "Cookie: session=\(session)")
             #expect(seen.status == 503 && !seen.body.contains("secret"), "\(session)")
@@ -357,6 +360,8 @@ import Testing
         ("a.test/y: {redirect: /y/z}", "FILE:4: site: a.test/y is redirected in a circle"),
         ("a.test/y: {redirect: /z}\n  a.test/z: {redirect: \"https://A.test/y\"}", "in a circle"),
         ("a.test/y: {respond: 302}", "use redirect"),
+        ("a.test/y: {redirect: \"http://a.test:80/z/../y\"}", "in a circle"),
+        ("a.test/y: {request-header: {A=secret: x}}", #""A..." is not a header"#),
         ("a.test/y: {respond: /none.txt}", "/none.txt"),
         ("a.test/y: {respond: 404, redirect: /}", "exclude each other"),
         (

@@ -52,7 +52,7 @@ struct ExpectationRules {
     private func missing(_ expected: ServiceExpectation) -> FindingBody? {
         guard expected.lacksInstance, !expected.isNew else { return nil }
         let isSite = !expected.sites.isEmpty
-        let setting = isSite ? "publish" : "forward"
+        let setting = isSite ? "publish or site" : "forward"
         let victims =
             isSite
             ? "Visitors of \(expected.sites.sorted().inWords) at \(node.name) get 503"

@@ -27,7 +27,8 @@ extension Configuration {
     /// The value as it was given.
     private func text(of setting: Setting, _ texts: [String]) -> String {
         guard setting.name != "key" else { return "(hidden)" }
-        let scalars = texts.map(Self.scalar)
+        let isSite: Bool = setting.name == SiteRuleText.setting
+        let scalars = (isSite ? texts.map(SiteRuleText.hidingSecret) : texts).map(Self.scalar)
         return setting.form == .list ? "[\(scalars.joined(separator: ", "))]" : scalars[0]
     }
 

@@ -32,6 +32,9 @@ struct GivenSettings: Sendable {
     private(set) var emptyFile: String?
     private(set) var mistypedVariables: [MistypedVariable] = []
 
+    /// Whether a flag or a variable replaces rules of sites in the file that have a guard.
+    private(set) var hidesGuards: Bool = false
+
     init() {}
 
     /// An empty variable counts as none, so that scripts can pass on what they were not given.
@@ -64,6 +67,8 @@ struct GivenSettings: Sendable {
                 entries[name] = file?.entries[name]
             }
         }
+        let inFile = SiteGuards(file?.entries[SiteRuleText.setting]?.texts ?? [])
+        hidesGuards = inFile.exceed(SiteGuards(entries[SiteRuleText.setting]?.texts ?? []))
     }
 
     /// The variables that begin like those of settings, and resemble one of them.

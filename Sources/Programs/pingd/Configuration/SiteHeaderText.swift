@@ -23,7 +23,9 @@ enum SiteHeaderText {
 
     static func add(_ text: String, toRequest headers: inout [SiteRule.Header]) throws(SettingError)
     {
-        let header: SiteRule.Header = try header(text)
+        // The value may be a secret.
+        let name = String(text.prefix { $0.isLetter || $0.isNumber || "-_".contains($0) })
+        let header: SiteRule.Header = try header(text, shownAs: name == text ? name : name + "...")
         try checkSettable(header.name)
         let host: String? = Publication.host(HostPort(authority: header.value).host)
         if header.name.lowercased() == "host",
@@ -60,14 +62,16 @@ enum SiteHeaderText {
         )
     }
 
-    private static func header(_ text: String) throws(SettingError) -> SiteRule.Header {
+    private static func header(_ text: String, shownAs shown: String? = nil) throws(SettingError)
+        -> SiteRule.Header
+    {
         let pair: [String] = text.parts(separatedBy: ":", atMost: 2).map(\.trimmed)
         let isName: Bool = pair[0].allSatisfy {
             $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
         }
         guard !pair[0].hasPrefix("-") else {
             throw SettingError(
-                "\(text.quoted) removes no header",
+                "\((shown ?? text).quoted) removes no header",
                 nextStep: "write \(isName ? pair[0].dropFirst() : "NAME"): \"\""
             )
         }
@@ -75,7 +79,7 @@ enum SiteHeaderText {
             pair[1].utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F })
         else {
             throw SettingError(
-                "\(text.quoted) is not a header",
+                "\((shown ?? text).quoted) is not a header",
                 nextStep: pair.count == 2
                     ? "write one line like X-Frame-Options: DENY"
                     : #"write it like Cache-Control: "private, no-store", or with "" to remove one"#

@@ -47,6 +47,14 @@ enum SiteRuleText {
         return rules
     }
 
+    /// The value of a request's header may be a secret.
+    static func hidingSecret(in text: String) -> String {
+        guard let rule = try? parts(of: text), rule.key == "request-header",
+            rule.value.parts(separatedBy: ":", atMost: 2).last?.trimmed.isEmpty == false
+        else { return text }
+        return text.part(before: ":") + ": (hidden)"
+    }
+
     /// Judges the rules together; `given` tells which text has each key.
     private static func check(
         _ settings: PublicSettings,
@@ -144,7 +152,9 @@ enum SiteRuleText {
         guard let server = LoginServer(text) else {
             throw SettingError(
                 "\(text.quoted) is not a service with a path",
-                nextStep: "write it like login/verify, where login is the name of a service; or off"
+                nextStep: text.contains(" ")
+                    ? "give each key in a rule of its own"
+                    : "write it like login/verify, where login is the name of a service; or off"
             )
         }
         return server

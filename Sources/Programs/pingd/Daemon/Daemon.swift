@@ -191,6 +191,9 @@ struct Daemon: Sendable {
                 metadata: ["name": "\(variable.name)", "meant": "\(variable.meant)"]
             )
         }
+        if configuration.given.hidesGuards {
+            logger.warning("--site or PINGD_SITE replaces the file's rules, and with them a guard")
+        }
         warnOfPublicFiles(in: configuration)
         warnOfDeployTokens(in: configuration)
     }

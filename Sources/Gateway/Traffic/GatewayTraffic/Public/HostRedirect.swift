@@ -84,3 +84,22 @@ extension Response {
         return Response(HTTPStatus(reads ? 301 : 308), fields: ["Location": location])
     }
 }
+
+/// Leads visitors from a listener without TLS to one with it.
+struct SecureRedirect: Sendable {
+    private let plainPort: String?
+    private let securePort: String
+
+    /// Takes the addresses of both listeners.
+    init(from plain: String, to secure: String) {
+        plainPort = HostPort(authority: plain).port
+        securePort = secure.hasPrefix("unix:") ? "443" : HostPort(authority: secure).port ?? "443"
+    }
+
+    func response(to request: Request, at host: String) -> Response {
+        // A visitor who asked for port 80 and arrived at another came through a mapping of ports.
+        let asked: String = HostPort(authority: request.fields[.host] ?? "").port ?? "80"
+        let isUsual: Bool = securePort == "443" || asked == "80" && plainPort != "80"
+        return .redirect(request, to: "https://\(host)\(isUsual ? "" : ":" + securePort)")
+    }
+}

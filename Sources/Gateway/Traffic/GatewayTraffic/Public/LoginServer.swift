@@ -33,8 +33,12 @@ final class LoginQuestion: Client {
         case admitted(HeaderFields)
         /// The visitor gets this, such as the login page.
         case refused(Response)
-        /// The server has failed, hangs, or has sent nonsense.
-        case unknown
+        /// The server has failed, hangs, or has sent nonsense; with a sentence for the access log.
+        case unknown(String)
+
+        static let overdue = unknown("The login server has not answered in time.")
+        fileprivate static let tooLarge = unknown("The login server has sent more than 1 MiB.")
+        fileprivate static let broken = unknown("The login server has given no whole response.")
     }
 
     private static let timeout: Duration = .seconds(10)
@@ -60,15 +64,15 @@ final class LoginQuestion: Client {
             timer = nil
             // This counts against the instance, and ends the exchange unless it tries another.
             self.exchange?.clientIsOverdue()
-            abandon()
+            abandon(as: .overdue)
         }
         exchange.begin(with: self)
         self.exchange?.clientEnded(trailers: HeaderFields())
     }
 
-    private func abandon() {
+    private func abandon(as verdict: Verdict) {
         let open: (any ClientListener)? = exchange
-        conclude(.unknown)
+        conclude(verdict)
         open?.clientLeft(ClientDeparture(.cancelled))
     }
 
@@ -79,11 +83,12 @@ final class LoginQuestion: Client {
     }
 
     private var verdict: Verdict {
-        guard let head, body.count <= Self.bodyLimit else { return .unknown }
+        guard let head else { return .broken }
+        guard body.count <= Self.bodyLimit else { return .tooLarge }
         return switch head.status.code {
         case 200..<300: .admitted(head.fields)
         case 300..<500: .refused(Response(head.status, fields: head.fields, body: body))
-        default: .unknown
+        default: .unknown("The login server has answered \(head.status.code).")
         }
     }
 
@@ -105,14 +110,20 @@ final class LoginQuestion: Client {
         body += Array(content)
         // A call must not call back.
         loop.atEndOfTurn { [self, count = content.count] in
-            if body.count > Self.bodyLimit { abandon() } else { exchange?.clientTook(count) }
+            if body.count > Self.bodyLimit {
+                abandon(as: .tooLarge)
+            } else {
+                exchange?.clientTook(count)
+            }
         }
     }
 
     func end(trailers: HeaderFields) { conclude(verdict) }
     /// An error of this node.
-    func respond(_ response: Response) { conclude(.unknown) }
-    func fail() { conclude(.unknown) }
+    func respond(_ response: Response) {
+        conclude(response.status.code == 504 ? .overdue : .broken)
+    }
+    func fail() { conclude(.broken) }
     /// The question offers no upgrade, so the exchange accepts none.
     func upgrade(_ head: Head, idle: Duration) {}
     func want(_ count: Int) {}

@@ -173,9 +173,9 @@ final class PublicRoute: Sendable {
         let former: SitePolicy? = rules.former?.site(of: head.fields)?.site.route(to: head.path)?
             .policy
         // No login server has admitted a request from before its rule.
-        guard route.policy.answer == nil,
-            route.policy.login == nil || route.policy.login == former?.login
-        else {
+        let hasSameLogin: Bool =
+            route.policy.login == former?.login && route.policy.loginHeaders == former?.loginHeaders
+        guard !route.policy.isHidden, route.policy.login == nil || hasSameLogin else {
             return false
         }
         let visitor = head.client.flatMap {
@@ -282,9 +282,10 @@ final class PublicRoute: Sendable {
         }
         let views = rules.withLock { $0 }.asking
         let asking: SiteView = view.isSecure ? views.secure : views.plain
+        let start: Instant = MonotonicClock.now
         let login = PendingLogin<LoginQuestion.Verdict>(
             holding: proxy.openRequests.add(request.method, from: .listener(request.listener)),
-            overdue: .unknown,
+            overdue: .overdue,
             check: { [proxy] loop, later in
                 let head: Head = asking.question(about: request, to: server, in: view)
                 LoginQuestion(on: loop, conclusion: later)
@@ -295,9 +296,17 @@ final class PublicRoute: Sendable {
                 switch verdict {
                 case .admitted(let fields):
                     pass(request, client, route, SiteView(view, admittedWith: fields))
-                case .refused(let response): answer(request, view, response, error: "unauthorized")
-                case .unknown:
-                    answer(request, view, view.unavailable(for: request), error: "auth-failed")
+                case .refused(let response):
+                    turnAway(request, view, response, error: "unauthorized", since: start)
+                case .unknown(let reason):
+                    turnAway(
+                        request,
+                        view,
+                        view.unavailable(for: request),
+                        error: "auth-failed",
+                        because: reason,
+                        since: start
+                    )
                 }
             }
         )
@@ -346,6 +355,26 @@ final class PublicRoute: Sendable {
         return .now(view.applied(to: response))
     }
 
+    /// The same after a question to a login server, whose redirect no cache may keep.
+    private func turnAway(
+        _ request: Request,
+        _ view: SiteView,
+        _ response: Response,
+        error: String,
+        because reason: String? = nil,
+        since start: Instant
+    ) -> StreamedReply {
+        var outcome = RequestOutcome()
+        outcome.start = start
+        outcome.status = Int(response.status.code)
+        outcome.words.error = error
+        outcome.words.reason = reason.map { FailureReason($0) }
+        monitor.note(outcome, of: .request(request, at: view))
+        var shown: Response = view.applied(to: response)
+        shown.fields.set("Cache-Control", "no-store")
+        return .now(shown)
+    }
+
     /// Answers for any host, so that a site can have its certificate before it is published.
     ///
     /// - Returns: `nil` if challenges are left to the applications.
@@ -370,24 +399,5 @@ final class PublicRoute: Sendable {
             return settings.challengePeer == nil && settings.acme == nil ? nil : .now(missing)
         }
         return challenges.serve(root + request.path, to: client, otherwise: missing)
-    }
-}
-
-/// Leads visitors from a listener without TLS to one with it.
-struct SecureRedirect: Sendable {
-    private let plainPort: String?
-    private let securePort: String
-
-    /// Takes the addresses of both listeners.
-    init(from plain: String, to secure: String) {
-        plainPort = HostPort(authority: plain).port
-        securePort = secure.hasPrefix("unix:") ? "443" : HostPort(authority: secure).port ?? "443"
-    }
-
-    func response(to request: Request, at host: String) -> Response {
-        // A visitor who asked for port 80 and arrived at another came through a mapping of ports.
-        let asked: String = HostPort(authority: request.fields[.host] ?? "").port ?? "80"
-        let isUsual: Bool = securePort == "443" || asked == "80" && plainPort != "80"
-        return .redirect(request, to: "https://\(host)\(isUsual ? "" : ":" + securePort)")
     }
 }

@@ -106,17 +106,21 @@ final class SitePolicy: Sendable {
     let requestHeaders: [SiteRule.Header]
     /// The prefix that the application does not get.
     let strippedPrefix: String?
+    /// Whether the application still gets the challenges of ACME that `answer` covers.
+    private let sparesChallenges: Bool
     private let allowed: [NetworkPrefix]?
     private let headers: [SiteRule.Header]
     /// The same without HSTS, which only TLS may carry (RFC 6797 §7.2); `nil` if it has none.
     private let inClearText: SitePolicy?
 
     /// For each key and each header, the last of the rules wins.
-    init(_ rules: [SiteRule], stripping strippedPrefix: String? = nil) {
+    init(_ rules: [SiteRule], stripping strippedPrefix: String? = nil, ofAnyHost: Bool = false) {
         self.strippedPrefix = strippedPrefix
         login = rules.compactMap(\.login).last ?? nil
         loginHeaders = rules.compactMap(\.loginHeaders).last ?? []
         answer = rules.compactMap(\.answer).last ?? nil
+        // Such a host, or a path that is hidden, may lead to an application that has a guard.
+        sparesChallenges = !ofAnyHost && answer?.isRefusal != true
         requestHeaders = Dictionary(
             rules.flatMap(\.requestHeaders).map { (HeaderFields.canonical($0.name), $0) }
         ) { $1 }
@@ -132,7 +136,9 @@ final class SitePolicy: Sendable {
         var removal = SiteRule()
         removal.headers = [SiteRule.Header("strict-transport-security", "")]
         let hasHSTS: Bool = byName[removal.headers[0].name]?.value.isEmpty == false
-        inClearText = hasHSTS ? SitePolicy(rules + [removal], stripping: strippedPrefix) : nil
+        inClearText =
+            hasHSTS
+            ? SitePolicy(rules + [removal], stripping: strippedPrefix, ofAnyHost: ofAnyHost) : nil
     }
 
     func over(isSecure: Bool) -> SitePolicy { isSecure ? self : inClearText ?? self }
@@ -148,7 +154,8 @@ final class SitePolicy: Sendable {
             .filter { $0.key.covers(path: path) && $0.key.covers(host: host, in: settings) }
             .sorted { rank($0.key) < rank($1.key) }
         guard !fitting.isEmpty else { return standard }
-        let published: String = settings.publication(of: host, path)?.prefix ?? ""
+        let publication: Publication? = settings.publication(of: host, path)
+        let published: String = publication?.prefix ?? ""
         let strips: Bool? = fitting.filter { $0.key.prefix == published }.compactMap(
             \.value.stripsPrefix
         ).last
@@ -157,11 +164,15 @@ final class SitePolicy: Sendable {
             if place.prefix.utf8.count < published.utf8.count { rule.answer = nil }
             return rule
         }
-        return SitePolicy(rules, stripping: strips == true ? published : nil)
+        return SitePolicy(
+            rules,
+            stripping: strips == true ? published : nil,
+            ofAnyHost: publication?.host == Publication.anyHost
+        )
     }
 
     var isGuarded: Bool { passwords != nil || allowed != nil || login != nil || isHidden }
-    private var isHidden: Bool { answer?.isRefusal == true }
+    var isHidden: Bool { answer?.isRefusal == true }
     /// Whether a visitor proves who it is, which should not happen in clear text.
     var asksForLogin: Bool { passwords != nil || login != nil }
 
@@ -187,12 +198,11 @@ final class SitePolicy: Sendable {
 
     /// The response of `redirect` or `respond`, or the way from a stripped prefix to its folder.
     func fixedResponse(to request: borrowing Request) -> Response? {
-        // An application may answer the challenges of ACME.
-        if let answer, !ChallengeFiles.isChallenge(request.head) {
+        if let answer, !sparesChallenges || !ChallengeFiles.isChallenge(request.head) {
             return answer.response(to: request)
         }
         guard let strippedPrefix, request.head.hasPath(strippedPrefix),
-            request.method == .get || request.method == .head
+            request.method == .get || request.method == .head, !request.fields.contains(.upgrade)
         else { return nil }
         // Without the slash, the page's relative links would lead out of the prefix.
         let query: String = request.rawQuery.map { "?" + $0 } ?? ""

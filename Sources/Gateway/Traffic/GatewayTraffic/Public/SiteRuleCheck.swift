@@ -106,9 +106,9 @@ package struct SiteRuleCheck {
                 let url: WebAddress? = WebAddress(target)
                 let authority: HostPort? = url.map { HostPort(authority: $0.authority) }
                 // Another port may be another server.
-                guard authority?.port == nil else { return nil }
+                guard authority?.port.map(ownPorts.contains) != false else { return nil }
                 host = authority.map { HostName.canonical($0.host) } ?? host
-                path = (url?.path ?? target[...]).part(before: "?").part(before: "#")
+                path = Self.resolved((url?.path ?? target[...]).part(before: "?").part(before: "#"))
             } else if answer == nil, let other = settings.redirect(of: host) {
                 host = other.host
             } else {
@@ -116,6 +116,19 @@ package struct SiteRuleCheck {
             }
         }
         return visited + [host + path]
+    }
+
+    private var ownPorts: [String] {
+        ["80", "443"] + settings.listeners.compactMap { HostPort(authority: "\($0.address)").port }
+    }
+
+    /// The path without its dot segments, as a browser asks for it.
+    private static func resolved(_ path: String) -> String {
+        var kept: [String] = []
+        for segment in path.parts(separatedBy: "/") where segment != "." {
+            if segment != ".." { kept.append(segment) } else if kept.count > 1 { kept.removeLast() }
+        }
+        return kept.joined(separator: "/")
     }
 
     // MARK: Ways around a guard
@@ -172,7 +185,7 @@ package struct SiteRuleCheck {
                     problem: "\(open.text) leads to the service \(open.publication.service) around "
                         + "the key \(key) of \(guarded.text)",
                     remedy:
-                        "give \"\(open.text)\" the same \(key), or publish another service there"
+                        "give \"\(open.text)\" the same \(key), or publish another application there"
                 )
             }
         }

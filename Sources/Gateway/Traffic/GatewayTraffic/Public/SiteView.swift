@@ -227,7 +227,7 @@ final class SiteView: Sendable {
         if policy.hasHeaders, case let status = head.status {
             head.changeFields { policy.apply(to: &$0, of: status) }
         }
-        if let renewedCookies { head.changeFields { $0.append(contentsOf: renewedCookies) } }
+        if renewedCookies != nil { head.changeFields(addRenewedCookies) }
         guard let cookie, let instance = home(),
             cookie.instance(in: request.fields)?.matches(instance) != true
         else { return }
@@ -256,8 +256,14 @@ final class SiteView: Sendable {
     /// Completes a response of this node.
     func applied(to response: Response) -> Response {
         var response: Response = policy.applied(to: response)
-        if let renewedCookies { response.fields.append(contentsOf: renewedCookies) }
+        addRenewedCookies(to: &response.fields)
         return response
+    }
+
+    private func addRenewedCookies(to fields: inout HeaderFields) {
+        guard let renewedCookies, renewedCookies.contains(.setCookie) else { return }
+        fields.append(contentsOf: renewedCookies)
+        StickyCookie.makePrivate(&fields)
     }
 }
 

@@ -57,7 +57,7 @@ struct StickyCookie: Sendable {
     }
 
     /// Keeps a shared cache from giving one cookie to all visitors (RFC 9111 §7.3).
-    private static func makePrivate(_ fields: inout HeaderFields) {
+    static func makePrivate(_ fields: inout HeaderFields) {
         let kept: [String] = fields.values(of: .cacheControl)
             .flatMap { $0.parts(separatedBy: ",") }.map(\.withoutOuterSpace)
             .filter {

@@ -29,7 +29,7 @@ struct RequestOutcome: Sendable {
     }
 
     @Rare var words: Words
-    let start: Instant = MonotonicClock.now
+    var start: Instant = MonotonicClock.now
     /// Only a name that a member or a setting has, so that clients cannot make up names.
     var service: TrafficSeries?
     var site: SiteTally?
