@@ -296,7 +296,11 @@ final class JobDriver: Sendable {
             case .reply: break
             case .answer(_, let ticket): resume(ticket, with: isSilent ? nil : output)
             case .call(let call, let member):
-                if !isSilent { Task { await self.call(member, with: call, in: run) } }
+                guard !isSilent else { continue }
+                // Not this thread, whose next commit would hold the reply up.
+                let loop: LoopRemote? =
+                    call.size < ShortWork.byteLimit ? access.node.loops.first : nil
+                Task(executorPreference: loop) { await self.call(member, with: call, in: run) }
             case .damage(let id, let queue): tell(.damage(id, queue: queue))
             case .outrun(let higher): changeHealth(above: higher) { _, _, _ in }
             }

@@ -96,7 +96,8 @@ package final class JobQueues: NodeFeature {
         guard let request = QueueRequest.read(body),
             QueueName.isValid(request.queue) || request.action == .count
         else { throw .failed("The request is malformed.") }
-        return await driver.ask(request, for: call.caller).bytes(in: request.form)
+        let reply: QueueReply = await driver.ask(request, for: call.caller)
+        return await ShortWork.run(bytes: reply.size) { reply.bytes(in: request.form) }
     }
 
     private func endWait(_ queue: [UInt8], _ call: CallRequest) -> [UInt8] {

@@ -25,7 +25,8 @@ struct JobsRoute: Sendable {
         let minCopies = try Self.minCopies(in: request.query)
         let key = try IdempotencyKey(request.fields)
         let jobs: [NewJob] = try JobsRequest(request, isBatch: isBatch).jobs
-        return .task(.holder(after: QueueBudget.copyLimit, isSafe: key != nil)) {
+        let deadline = Deadline.holder(after: QueueBudget.copyLimit, isSafe: key != nil)
+        return .shortTask(deadline, bytes: request.body.count + JobTally.bytesOfJob * jobs.count) {
             () async throws(Problem) in
             let added = try await client.add(jobs, to: queue, key: key?.text, minCopies: minCopies)
             let body = AddedJobsBody(

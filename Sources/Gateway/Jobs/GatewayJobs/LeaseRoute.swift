@@ -17,11 +17,22 @@ struct LeaseRoute: Sendable {
     let admission: AccessControl
 
     func add(to router: inout Router) {
-        let limit = Deadline.holder(after: QueueBudget.search)
         router.on(.post, "/queues/{name}/lease", for: .send, handle: lease)
-        router.on(.post, "/queues/{name}/ack", for: .send, within: limit, respond: acknowledge)
-        router.on(.post, "/queues/{name}/extend", for: .send, within: limit, respond: extend)
-        router.on(.post, "/queues/{name}/release", for: .send, within: limit, respond: release)
+        router.on(.post, "/queues/{name}/ack", for: .send, handle: Self.changing(by: acknowledge))
+        router.on(.post, "/queues/{name}/extend", for: .send, handle: Self.changing(by: extend))
+        router.on(.post, "/queues/{name}/release", for: .send, handle: Self.changing(by: release))
+    }
+
+    private static func changing(
+        by respond: @escaping @Sendable (Request) async throws(Problem) -> Response
+    ) -> @Sendable (Request) -> Handling {
+        let deadline = Deadline.holder(after: QueueBudget.search)
+        return { request in
+            // Each token of some 50 bytes stands for a job.
+            .shortTask(deadline, bytes: 5 * request.body.count) { () async throws(Problem) in
+                try await respond(request)
+            }
+        }
     }
 
     private func lease(_ request: Request) throws(Problem) -> Handling {
@@ -35,9 +46,12 @@ struct LeaseRoute: Sendable {
             wait: try query.wait() ?? .seconds(30),
             worker: try worker(in: query)
         )
-        return .task(.holder(after: wanted.wait, cancelsWork: true)) { () async throws(Problem) in
+        let deadline = Deadline.holder(after: wanted.wait, cancelsWork: true)
+        return .shortTask(deadline, bytes: 0) { () async throws(Problem) in
             let jobs: [JobRequests.Leased] = try await client.lease(wanted, from: queue)
-            var response: Response = Self.response(with: jobs, of: queue, for: wanted.duration)
+            var response: Response = await ShortWork.run(bytes: QueueReply.leased(jobs).size) {
+                Self.response(with: jobs, of: queue, for: wanted.duration)
+            }
             guard !jobs.isEmpty else { return response }
             let tokens: [LeaseToken] = jobs.map(\.token)
             response.whenLost = { [client] in client.giveBack(tokens, to: queue) }

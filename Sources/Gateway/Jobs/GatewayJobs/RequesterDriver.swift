@@ -78,7 +78,13 @@ final class RequesterDriver: Sendable {
     ) {
         for output in state.requester.take(input, on: self, at: MonotonicClock.now) {
             switch output {
-            case .call(let call): state.calls[call.number] = Task { await make(call) }
+            case .call(let call):
+                let bytes: Int =
+                    if case .request(let request) = call.body { request.size } else { 0 }
+                let executor: (any TaskExecutor)? = ShortWork.executor(for: bytes)
+                state.calls[call.number] = Task(executorPreference: executor) {
+                    await self.make(call)
+                }
             case .abandon(let number): if let task = state.calls[number] { abandoned.append(task) }
             case .end(let ticket, let result, let queue):
                 guard !state.clients.finish(ticket, with: result), case .leased(let jobs) = result
@@ -116,7 +122,7 @@ final class RequesterDriver: Sendable {
                 body: request.bytes,
                 within: timeout
             )
-            return QueueReply.read(reply) ?? .failed
+            return await ShortWork.run(bytes: reply.count) { QueueReply.read(reply) ?? .failed }
         } catch {
             return switch (error, request.action) {
             // A lane that is crowded says nothing about the member.

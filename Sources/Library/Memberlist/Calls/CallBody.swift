@@ -81,6 +81,7 @@ struct BodyCollector {
     /// Appends a piece; drops everything if the body exceeds the limit.
     mutating func append(_ piece: [UInt8]) {
         isTooLarge = isTooLarge || piece.count > limit - bytes.count
-        if isTooLarge { bytes = [] } else { bytes += piece }
+        guard !isTooLarge else { return bytes = [] }
+        if bytes.isEmpty { bytes = piece } else { bytes += piece }
     }
 }

@@ -127,44 +127,6 @@ package struct OutgoingCall: Sendable {
     }
 }
 
-extension OutgoingCall {
-    /// Makes the call with `start`, and waits for the whole reply of at most `limit` bytes.
-    package func reply(
-        atMost limit: Int,
-        by start: @Sendable (OutgoingCall, @escaping CallListener) -> CallHandle
-    ) async throws(CallError) -> [UInt8] {
-        guard !Task.isCancelled else { throw .cancelled }
-        let (events, continuation) = AsyncStream<CallEvent>.makeStream()
-        let handle = start(self) { continuation.yield($0) }
-        var status = LaneStatus.ok
-        var reply = BodyCollector(limit: limit)
-        for await event in events {
-            let isComplete: Bool
-            switch event {
-            case .reply(let newStatus, let body, let isStreamed):
-                status = newStatus
-                reply.append(body)
-                isComplete = !isStreamed
-            case .body(let piece, let isLast):
-                reply.append(piece)
-                handle.perform(.consume(piece.count))
-                isComplete = isLast
-            case .taken, .stopped: continue
-            case .ended(let failure): throw CallError(failure, member: member)
-            }
-            if reply.isTooLarge {
-                handle.perform(.cancel(.tooLarge))
-                throw .tooLarge(limit: limit)
-            }
-            guard isComplete else { continue }
-            if let error = CallError(status, reply.bytes) { throw error }
-            return reply.bytes
-        }
-        handle.perform(.cancel(.cancelled))
-        throw .cancelled
-    }
-}
-
 /// Identifies an endpoint of a call within its node.
 enum CallID: Hashable, Sendable {
     /// The endpoint of a call by this node.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Messaging
+import Reactor
 import Synchronization
 
 /// The two bodies of a call, for the tasks of one end.
@@ -110,12 +111,13 @@ final class ServerCall: Sendable {
     /// `completion` gets the error of the handler, unless that is a `CallError`.
     static func start(
         _ call: IncomingCall,
+        on executor: (any TaskExecutor)? = nil,
         _ handler: @escaping Handler,
         _ completion: @escaping @Sendable ((any Error)?) -> Void = { _ in }
     ) -> CallListener {
         let served = ServerCall(call)
         served.task.withLock { task in
-            task = Task {
+            task = Task(executorPreference: executor) {
                 completion(await served.run(handler))
                 served.task.withLock { $0 = nil }
             }
@@ -146,7 +148,10 @@ extension IncomingCall {
     package typealias Handler = @Sendable (CallRequest) async throws(CallError) -> [UInt8]
 
     /// Replies with the result of `handler`, which runs in a task of its own.
-    package func reply(with handler: @escaping Handler) -> CallListener {
-        ServerCall.start(self) { $1.reply(try await handler($0)) }
+    ///
+    /// - `isShort`: whether the task may stay on the traffic thread, if the body is small.
+    package func reply(isShort: Bool = false, with handler: @escaping Handler) -> CallListener {
+        let executor = isShort && !isStreamed ? ShortWork.executor(for: body.count) : nil
+        return ServerCall.start(self, on: executor) { $1.reply(try await handler($0)) }
     }
 }

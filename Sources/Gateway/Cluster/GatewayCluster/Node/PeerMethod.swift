@@ -101,8 +101,9 @@ extension PeerMethod {
     /// Reads the body of each call within this method's limit, and replies with `handler`'s result.
     package func answered(by handler: @escaping Handler) -> CallMethod {
         let limit = rules.bodyLimit
+        let isShort: Bool = [.queue, .endWait, .jobSync].contains(self)
         return { call in
-            call.reply { request throws(CallError) in
+            call.reply(isShort: isShort) { request throws(CallError) in
                 try await handler(request.body.collect(upTo: limit), request)
             }
         }

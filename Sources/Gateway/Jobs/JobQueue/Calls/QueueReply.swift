@@ -57,8 +57,20 @@ package enum QueueReply: Equatable, Sendable {
     /// Nothing was added, since one of several idempotency keys may be known; ask for each alone.
     case separate
 
+    /// About the bytes of a reply that may be long.
+    package var size: Int {
+        let each: Int = JobTally.bytesOfJob
+        return switch self {
+        case .leased(let jobs): jobs.reduce(0) { $0 + each + $1.content.size }
+        case .dead(let letters): letters.reduce(0) { $0 + each + $1.size }
+        case .jobs(let views, _): views.reduce(0) { $0 + each + ($1.content?.size ?? 0) }
+        case .counts(let counts, _): each * counts.count
+        default: each
+        }
+    }
+
     package func bytes(in form: JobForm) -> [UInt8] {
-        var writer = JobWriter(capacity: 256, form: form)
+        var writer = JobWriter(capacity: size, form: form)
         switch self {
         case .later: writer.add(0)
         case .failed: writer.add(1)

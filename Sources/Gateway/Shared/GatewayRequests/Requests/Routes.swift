@@ -2,6 +2,7 @@
 
 package import HTTP1
 package import HTTPServer
+import Reactor
 
 /// Adds routes: functions that return a response, or throw a `Problem`.
 extension Router {
@@ -116,6 +117,8 @@ package enum Handling: Sendable {
     case now(Response)
     /// Responds with the result of an async function.
     case task(Deadline, @Sendable () async throws(Problem) -> Response)
+    /// The same for a function that works only on so many bytes, and stays on the loop for few.
+    case shortTask(Deadline, bytes: Int, @Sendable () async throws(Problem) -> Response)
     /// Starts work that responds from any thread.
     ///
     /// It is for routes to which a task would add too much time, and for those that must respond
@@ -139,7 +142,11 @@ package enum Handling: Sendable {
             try work(responder)
             return .later(deadline: deadline.time, onDeadline: deadline.response)
         case .task(let deadline, let work):
-            return Self.run(within: deadline, for: responder) { () async throws(Problem) in
+            return try Handling.shortTask(deadline, bytes: .max, work).start(for: responder)
+        case .shortTask(let deadline, let bytes, let work):
+            let executor: (any TaskExecutor)? = ShortWork.executor(for: bytes)
+            return Self.run(within: deadline, for: responder, on: executor) {
+                () async throws(Problem) in
                 let response = try await work()
                 responder.complete { response }
             }
@@ -153,9 +160,10 @@ package enum Handling: Sendable {
     private static func run(
         within deadline: Deadline,
         for responder: Responder,
+        on executor: (any TaskExecutor)? = nil,
         _ work: @escaping @Sendable () async throws(Problem) -> Void
     ) -> Reply {
-        let task = Task {
+        let task = Task(executorPreference: executor) {
             do throws(Problem) { try await work() } catch { responder.complete { error.response } }
         }
         let response = deadline.start()
