@@ -10,13 +10,32 @@ package protocol LaneCipher: Sendable {
     /// Seals the next record to send, in place.
     ///
     /// `record` holds the plaintext and, behind it, room for `overhead` bytes.
-    mutating func seal(_ record: UnsafeMutableRawBufferPointer)
+    mutating func seal(_ record: UnsafeMutableRawBufferPointer, with lent: LentBytes)
 
     /// Opens the next received record, and replaces the content of `plaintext`.
     ///
     /// - Returns: `false` if it is another record or was changed; the connection must be closed
     ///   then.
     mutating func open(_ record: UnsafeRawBufferPointer, into plaintext: inout [UInt8]) -> Bool
+}
+
+extension LaneCipher {
+    package mutating func seal(_ record: UnsafeMutableRawBufferPointer) {
+        seal(record, with: LentBytes())
+    }
+}
+
+/// A part of a record's plaintext that is encrypted from where it lies, and is not in the record.
+package struct LentBytes {
+    package let bytes: UnsafeRawBufferPointer
+    /// Its place in the record.
+    package let offset: Int
+
+    package init(_ bytes: UnsafeRawBufferPointer = .init(start: nil, count: 0), at offset: Int = 0)
+    {
+        self.bytes = bytes
+        self.offset = offset
+    }
 }
 
 /// Derives the keys of a lane's connection from those of the cluster

@@ -23,15 +23,19 @@ final class AESGCM: Sendable {
 
     /// Encrypts `message` in place; its last `tagBytes` are room for the tag.
     ///
+    /// The `lent` bytes stand for those from `offset` on.
+    ///
     /// - Returns: `false` if OpenSSL fails, which it does only without memory; `message` has only
     ///   zeros then.
     func seal(
         _ message: inout MutableRawSpan,
         nonce: Nonce,
-        associatedData: RawSpan
+        associatedData: RawSpan,
+        lent: RawSpan = RawSpan(),
+        at offset: Int = 0
     ) -> Bool {
         precondition(message.byteCount >= Self.tagBytes, "no room for a tag")
-        return context.withLock { $0.seal(&message, nonce, associatedData) }
+        return context.withLock { $0.seal(&message, nonce, associatedData, lent, at: offset) }
     }
 
     /// Writes the plaintext of `sealed`, a ciphertext and its tag, to `plaintext`, which must be
@@ -68,7 +72,9 @@ private struct CipherContext: ~Copyable {
     func seal(
         _ message: inout MutableRawSpan,
         _ nonce: AESGCM.Nonce,
-        _ associatedData: RawSpan
+        _ associatedData: RawSpan,
+        _ lent: RawSpan,
+        at offset: Int
     ) -> Bool {
         message.withUnsafeMutableBytes { message in
             let octets = message.assumingMemoryBound(to: UInt8.self)
@@ -79,14 +85,19 @@ private struct CipherContext: ~Copyable {
             return associatedData.withUnsafeBytes { associated in
                 nonce.span.withUnsafeBufferPointer { nonce in
                     guard let nonce = nonce.baseAddress else { return false }
-                    return copenssl_seal(
-                        pointer,
-                        nonce,
-                        associated.baseAddress,
-                        associated.count,
-                        start,
-                        octets.count - AESGCM.tagBytes
-                    ) == 1
+                    return lent.withUnsafeBytes { lent in
+                        copenssl_seal(
+                            pointer,
+                            nonce,
+                            associated.baseAddress,
+                            associated.count,
+                            start,
+                            octets.count - AESGCM.tagBytes,
+                            lent.baseAddress,
+                            offset,
+                            lent.count
+                        ) == 1
+                    }
                 }
             }
         }

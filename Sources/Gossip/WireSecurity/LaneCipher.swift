@@ -54,14 +54,16 @@ struct RecordCipher: LaneCipher {
         self.opening = opening
     }
 
-    mutating func seal(_ record: UnsafeMutableRawBufferPointer) {
+    mutating func seal(_ record: UnsafeMutableRawBufferPointer, with lent: LentBytes) {
         let (nonce, associatedData) = sealing.next(sealedBytes: record.count)
         var message = record.mutableBytes
         // If that fails, the record has only zeros, and the peer closes the connection.
         _ = sealing.cipher.seal(
             &message,
             nonce: nonce,
-            associatedData: associatedData.span.bytes
+            associatedData: associatedData.span.bytes,
+            lent: lent.bytes.bytes,
+            at: lent.offset
         )
     }
 

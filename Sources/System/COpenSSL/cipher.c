@@ -78,10 +78,18 @@ static int transform(EVP_CIPHER_CTX *cipher, int encrypting, const uint8_t *nonc
 }
 
 int copenssl_seal(copenssl_cipher *cipher, const uint8_t *nonce, const void *associated,
-                  size_t associated_count, uint8_t *message, size_t count) {
+                  size_t associated_count, uint8_t *message, size_t count, const void *lent,
+                  size_t lent_offset, size_t lent_count) {
     int written = 0;
     uint8_t *tag = message + count;
-    if (transform(cipher, 1, nonce, associated, associated_count, message, count, message) &&
+    size_t front = lent_count == 0 ? count : lent_offset;
+    uint8_t *back = message + front + lent_count;
+    if (count <= INT_MAX && front + lent_count <= count &&
+        transform(cipher, 1, nonce, associated, associated_count, message, front, message) &&
+        (lent_count == 0 ||
+         libcrypto.EVP_CipherUpdate(cipher, message + front, &written, lent, (int)lent_count) == 1) &&
+        (back == tag ||
+         libcrypto.EVP_CipherUpdate(cipher, back, &written, back, (int)(tag - back)) == 1) &&
         libcrypto.EVP_CipherFinal_ex(cipher, tag, &written) == 1 &&
         libcrypto.EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_AEAD_GET_TAG, TAG_BYTES, tag) == 1) {
         return 1;

@@ -190,6 +190,25 @@ import Testing
         }
         #expect(seen == given)
     }
+
+    @Test func `large pieces among small ones arrive whole, and keep the window`() throws {
+        let window = 200_000
+        var sender = ProxyFrameSender(window: window)
+        var (given, written) = ([UInt8](), [try #require(ProxyFrameWriter.response(Self.response))])
+        for (step, size) in [9_000, 1, 65_536, 65_537, 5, 150_000, 8_191, 8_192, 2].enumerated() {
+            let content = [UInt8](repeating: UInt8(step), count: size)
+            sender.add(content)
+            given += content
+        }
+        sender.close(with: ProxyFrameWriter.end())
+        for _ in 0..<10 {
+            while let piece = sender.next() { written.append(piece.bytes) }
+            #expect(sender.outstanding <= window)
+            sender.taken(sender.outstanding)
+        }
+        #expect(written.contains([UInt8](repeating: 2, count: 65_536)))
+        #expect(try Self.read(written, .response(isToHead: false)).contains(.content(given[...])))
+    }
 }
 
 extension HeaderFields {

@@ -216,7 +216,8 @@ extension LaneConnection {
         lane.creditsDue.removeFirst(credits)
         output.append(recordOf: controlBytes + numbered.bytes, sealedBy: &cipher) { frames in
             frames.copyBytes(from: control)
-            lane.outgoing.write(numbered.frames, to: frames.bytes(control.count...))
+            return lane.outgoing.write(numbered.frames, to: frames.bytes(control.count...))
+                .map { ($0.content, control.count + $0.offset) }
         }
         return true
     }
@@ -226,7 +227,10 @@ extension LaneConnection {
         var frame: [UInt8] = []
         frame.append(bigEndian: UInt32(LaneFrameType.close.rawValue) << 24 | 2)
         frame.append(bigEndian: code.rawValue)
-        output.append(recordOf: frame.count, sealedBy: &cipher) { $0.copyBytes(from: frame) }
+        output.append(recordOf: frame.count, sealedBy: &cipher) {
+            $0.copyBytes(from: frame)
+            return nil
+        }
     }
 }
 
@@ -280,18 +284,21 @@ struct LaneOutput: Sendable {
         }
     }
 
-    /// Appends a record; `write` writes its frames, which have `count` bytes.
+    /// Appends a record; `write` writes its frames, which have `count` bytes, or all but a part.
     mutating func append(
         recordOf count: Int,
         sealedBy cipher: inout (any LaneCipher)?,
-        _ write: (UnsafeMutableRawBufferPointer) -> Void
+        _ write: (UnsafeMutableRawBufferPointer) -> OutgoingFrames.LeftOut?
     ) {
         let head = LaneLimits.recordHeadBytes
         let length = count + (cipher.map { type(of: $0).overhead } ?? 0)
         append(head + length) { record in
             record.storeBytes(of: UInt32(truncatingIfNeeded: length).bigEndian, as: UInt32.self)
-            write(record.bytes(head..<head + count))
-            cipher?.seal(record.bytes(head...))
+            let (content, offset) = write(record.bytes(head..<head + count)) ?? ([], 0)
+            content.withUnsafeBytes { content in
+                if cipher == nil { record.bytes((head + offset)...).copyMemory(from: content) }
+                cipher?.seal(record.bytes(head...), with: LentBytes(content, at: offset))
+            }
         }
     }
 

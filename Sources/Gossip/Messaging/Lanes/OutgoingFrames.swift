@@ -10,6 +10,11 @@ import DequeModule
 /// Frames before `cursor` are on the present connection. Frames before `unwritten` were on some
 /// connection, so the peer may have them.
 struct OutgoingFrames: Equatable, Sendable {
+    typealias LeftOut = (content: ArraySlice<UInt8>, offset: Int)
+
+    /// From this size on, a content is encrypted from where it lies.
+    private static let lentBytes: UInt32 = 8 << 10
+
     private var frames: Deque<OutgoingFrame> = []
     /// The number of the first frame.
     private(set) var first: UInt64 = 1
@@ -84,7 +89,10 @@ struct OutgoingFrames: Equatable, Sendable {
     }
 
     /// Writes the next `count` frames.
-    mutating func write(_ count: Int, to bytes: UnsafeMutableRawBufferPointer) {
+    ///
+    /// - Returns: one large content whose place was left empty, with the offset of that place.
+    mutating func write(_ count: Int, to bytes: UnsafeMutableRawBufferPointer) -> LeftOut? {
+        var leftOut: LeftOut?
         var offset = 0
         let start = Int(cursor - first)
         for index in start..<start + count {
@@ -94,12 +102,15 @@ struct OutgoingFrames: Equatable, Sendable {
                 frame.writeTopic(to: bytes.bytes(offset...))
                 offset += frame.topicByteCount
             }
-            frame.write(number: first + UInt64(index), to: bytes.bytes(offset...))
+            let lends: Bool = frame.count >= Self.lentBytes && leftOut == nil
+            frame.write(number: first + UInt64(index), to: bytes.bytes(offset...), isWhole: !lends)
             offset += frame.byteCount
+            if lends { leftOut = (frame.content, offset - Int(frame.count)) }
             inFlightBytes += frame.byteCount
         }
         cursor += UInt64(count)
         unwritten = max(unwritten, cursor)
+        return leftOut
     }
 
     // MARK: The peer's progress
@@ -246,9 +257,11 @@ struct OutgoingFrame: Equatable, Sendable {
         Self.headBytes + (type.belongsToCall ? Self.callFieldBytes : 0) + Int(count)
     }
 
+    var content: ArraySlice<UInt8> { payload[start..<start + Int(count)] }
+
     fileprivate mutating func unshare() {
         guard count < payload.count else { return }
-        (payload, start) = (Array(payload[start..<start + Int(count)]), 0)
+        (payload, start) = (Array(content), 0)
     }
 
     /// Whether a topic frame must come before this frame, on a connection with this topic.
@@ -265,8 +278,8 @@ struct OutgoingFrame: Equatable, Sendable {
         name.withUTF8 { bytes.bytes(4...).copyMemory(from: UnsafeRawBufferPointer($0)) }
     }
 
-    /// Writes the frame to the first `byteCount` of `bytes`.
-    func write(number: UInt64, to bytes: UnsafeMutableRawBufferPointer) {
+    /// Writes the frame to the first `byteCount` of `bytes`; unless it `isWhole`, only its head.
+    func write(number: UInt64, to bytes: UnsafeMutableRawBufferPointer, isWhole: Bool = true) {
         let head = UInt32(type.rawValue) << 24 | UInt32(truncatingIfNeeded: byteCount - 4)
         bytes.storeBytes(of: head.bigEndian, as: UInt32.self)
         bytes.storeBytes(of: number.bigEndian, toByteOffset: 4, as: UInt64.self)
@@ -276,7 +289,7 @@ struct OutgoingFrame: Equatable, Sendable {
             bytes[offset + 8] = flags
             offset += Self.callFieldBytes
         }
-        guard count > 0 else { return }
+        guard count > 0, isWhole else { return }
         payload.withUnsafeBytes { payload in
             let range = start..<start + Int(count)
             bytes.bytes(offset...).copyMemory(from: payload.bytes(range))

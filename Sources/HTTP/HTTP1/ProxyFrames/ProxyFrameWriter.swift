@@ -58,9 +58,13 @@ package enum ProxyFrameWriter {
 
     /// Appends a frame of content; `bytes` must not be empty.
     static func append(content bytes: borrowing Span<UInt8>, to frames: inout [UInt8]) {
-        frames.append(ProxyFrameType.content.rawValue)
-        append(UInt64(bytes.count), bytes: 4, to: &frames)
+        append(headOfContent: bytes.count, to: &frames)
         frames.append(contentsOf: bytes)
+    }
+
+    static func append(headOfContent count: Int, to frames: inout [UInt8]) {
+        frames.append(ProxyFrameType.content.rawValue)
+        append(UInt64(count), bytes: 4, to: &frames)
     }
 
     /// Drops trailers that exceed the limits, which is always allowed (RFC 9110 §6.5.1).
@@ -157,93 +161,5 @@ package enum ProxyFrameWriter {
                 text.put(byte: UInt8(truncatingIfNeeded: number >> (8 * place)))
             }
         }
-    }
-}
-
-/// Sends content in frames, within a window of bytes that the other node has not taken.
-///
-/// Small pieces that have to wait are joined, because frames of one byte are mostly overhead.
-package struct ProxyFrameSender: Sendable {
-    /// Most bytes that may be written and not taken.
-    private let window: Int
-    /// Bytes that are written and not taken.
-    private(set) var outstanding = 0
-    private var backlog: [UInt8] = []
-    /// Bytes of `backlog` that are written, and are removed when more content arrives.
-    private var written = 0
-    /// The last frame.
-    private var end: [UInt8]?
-
-    /// Most bytes of content in a frame.
-    package static let largestPiece = 64 * 1024 - ProxyFrameWriter.overhead
-
-    package init(window: Int) { self.window = window }
-
-    /// Bytes that are not taken, whether written or not.
-    package var held: Int { outstanding + waiting }
-
-    private var waiting: Int { backlog.count - written }
-
-    package mutating func add(_ content: [UInt8]) {
-        if backlog.isEmpty { return backlog = content }
-        backlog.removeFirst(written)
-        written = 0
-        backlog += content
-    }
-
-    /// Returns the frame of `content` if nothing waits and there is room; otherwise adds it.
-    package mutating func frame(orAdd content: borrowing Span<UInt8>) -> [UInt8]? {
-        let count: Int = ProxyFrameWriter.overhead + content.count
-        guard backlog.isEmpty, content.count <= Self.largestPiece, outstanding + count <= window
-        else {
-            add(Array(content))
-            return nil
-        }
-        outstanding += count
-        return ProxyFrameWriter.content(content)
-    }
-
-    /// Sends the frame `end` after all content.
-    package mutating func close(with end: [UInt8]) { self.end = end }
-
-    /// The call has taken `count` bytes.
-    package mutating func taken(_ count: Int) { outstanding = max(0, outstanding - count) }
-
-    /// Counts bytes that were written to the same call without this sender.
-    package mutating func count(_ bytes: Int) { outstanding += bytes }
-
-    /// Appends all waiting frames to `frames`, unless these would then exceed `limit` bytes.
-    ///
-    /// - Returns: whether the last frame is among them.
-    package mutating func takeAll(into frames: inout [UInt8], upTo limit: Int) -> Bool {
-        let content = waiting == 0 ? 0 : waiting + ProxyFrameWriter.overhead
-        let count = frames.count + content + (end?.count ?? 0)
-        guard count <= limit else { return false }
-        frames.reserveCapacity(count)
-        if waiting > 0 {
-            ProxyFrameWriter.append(content: backlog.span.extracting(written...), to: &frames)
-        }
-        if let end { frames += end }
-        defer { (backlog, written, end) = ([], 0, nil) }
-        return end != nil
-    }
-
-    /// The next frame to write; `nil` while it has to wait.
-    package mutating func next() -> (bytes: [UInt8], isLast: Bool)? {
-        if !backlog.isEmpty {
-            let room = window - outstanding - ProxyFrameWriter.overhead
-            let count = min(waiting, Self.largestPiece)
-            // A small frame costs as much as a large one: wait for half a window.
-            guard room >= count || room >= window / 2 else { return nil }
-            let piece = ProxyFrameWriter.content(backlog[written..<written + min(count, room)])
-            written += min(count, room)
-            if waiting == 0 { (backlog, written) = ([], 0) }
-            outstanding += piece.count
-            return (piece, false)
-        }
-        guard let end else { return nil }
-        self.end = nil
-        outstanding += end.count
-        return (end, true)
     }
 }

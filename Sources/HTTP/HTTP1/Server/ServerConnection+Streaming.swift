@@ -169,6 +169,9 @@ extension ServerConnection {
         return true
     }
 
+    /// The bytes that a stated length still lacks.
+    package var contentLeft: Int { if case .known(let left) = outgoing.framing { left } else { 0 } }
+
     /// The driver has written `count` bytes of content, while nothing was unsent.
     package mutating func passedOn(_ count: Int, at now: Instant) {
         guard case .known(let left) = outgoing.framing else { return }

@@ -172,7 +172,8 @@ final class Session: ServedConnection, DeadlineHandler {
             if stream != nil { fill(&turn) }
             if exchange != nil { answer(deliverBody(), nil) }
             switch connection.write(at: now, { write($0, $1) }) {
-            case .nothing: return
+            // A large piece may have gone straight to the socket.
+            case .nothing: return reportTaken()
             case .all(.wait): effect = .wait
             case .all(let next):
                 server.postpone(next, of: self)

@@ -9,6 +9,8 @@ import Messaging
 /// on a traffic thread, where one budget counts it.
 struct ReceiveBuffer {
     private static let readerBytes: Int = LanePool.settings.grants.bodyWindowBytes
+    /// Larger pieces are not copied.
+    private static let smallBytes: Int = 8 << 10
 
     private var pieces: Deque<[UInt8]> = []
     /// Bytes that the reader has, and has not consumed.
@@ -24,7 +26,7 @@ struct ReceiveBuffer {
         count += piece.count
         isComplete = isLast
         // Joined, because millions of tiny pieces would take many times their size.
-        if !isEmpty, pieces[pieces.count - 1].count + piece.count <= LaneLimits.pieceBytes {
+        if !isEmpty, max(pieces[pieces.count - 1].count, piece.count) < Self.smallBytes {
             pieces[pieces.count - 1] += piece
         } else {
             pieces.append(piece)

@@ -29,8 +29,11 @@ void copenssl_cipher_free(copenssl_cipher *_Nullable cipher);
 
 /// Encrypts `count` bytes of `message` in place, and writes the tag of 16 bytes behind them. The
 /// nonce has 12 bytes. Returns 0 if that fails; the message has only zeros then.
+///
+/// The `lent_count` bytes from `lent_offset` on are read at `lent` instead.
 int copenssl_seal(copenssl_cipher *cipher, const uint8_t *nonce, const void *_Nullable associated,
-                  size_t associated_count, uint8_t *message, size_t count);
+                  size_t associated_count, uint8_t *message, size_t count,
+                  const void *_Nullable lent, size_t lent_offset, size_t lent_count);
 
 /// Decrypts `count` bytes, behind which their tag lies, to `plaintext`. Returns 0 if the tag does
 /// not fit; the plaintext has only zeros then.

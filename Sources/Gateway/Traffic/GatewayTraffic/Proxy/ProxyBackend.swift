@@ -83,7 +83,7 @@ final class ProxyBackend: Sendable {
         var client: UpstreamSettings = application
         settings.apply(to: &client)
         client.window = TransportLimits.window
-        client.largestPiece = ProxyFrameSender.largestPiece
+        client.largestPiece = ProxyFrameSender.largestPiece - ProxyFrameWriter.overhead
         return ProxyBackend(self, for: try thread.client(client))
     }
 

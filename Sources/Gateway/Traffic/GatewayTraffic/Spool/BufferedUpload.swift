@@ -61,7 +61,8 @@ final class BufferedUpload: ClientListener {
     fileprivate var client: (any Client)?
     private var loop: EventLoop?
     private var address: LoopAddress?
-    private var content: [UInt8] = []
+    /// Small pieces are joined.
+    private var content: [[UInt8]] = []
     private var spool: Spool?
     private var received: Int = 0
     /// Bytes that count against the budget's memory.
@@ -169,7 +170,11 @@ final class BufferedUpload: ClientListener {
 
     private func keep(_ bytes: [UInt8]) {
         guard let client else { return }
-        content += bytes
+        if let last = content.indices.last, content[last].count + bytes.count <= Self.step / 4 {
+            content[last] += bytes
+        } else {
+            content.append(bytes)
+        }
         charged += bytes.count
         client.want(bytes.count)
         let isShort: Bool = budget.free.subtract(bytes.count, ordering: .relaxed).newValue < 0
@@ -182,7 +187,7 @@ final class BufferedUpload: ClientListener {
             address.post { ($0 as? WeakUpload)?.upload?.receive(spooled: event) }
         }
         isSpooling = true
-        spool?.add(exchange(&content, with: [])[...])
+        for piece in exchange(&content, with: []) { spool?.add(piece[...]) }
         // The disk takes one piece while the next ones arrive.
         if !isShort { client.want(TransportLimits.window) }
     }
@@ -211,12 +216,12 @@ final class BufferedUpload: ClientListener {
 
     private func handOver(length: Int?) {
         guard let loop, let whenOver = whenOver.take() else { return }
-        let content: [UInt8] = exchange(&self.content, with: [])
+        let content: [[UInt8]] = exchange(&self.content, with: [])
         next = whenOver(
-            .collected(length: length, wanted: spool == nil ? content.count + Self.step : 0)
+            .collected(length: length, wanted: spool == nil ? received + Self.step : 0)
         )
         next?.begin(with: UploadClient(of: self, spool, on: loop))
-        if !content.isEmpty { next?.clientSent(content) }
+        for piece in content where !piece.isEmpty { next?.clientSent(piece) }
         ticket = nil
     }
 }
