@@ -5,11 +5,16 @@ package enum Base64 {
     private static let alphabet: StaticString =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
     private static let padding = UInt8(ascii: "=")
+    /// The two digits of each twelve bits, as they lie in memory.
+    private static let pairs: [UInt16] = (0..<4_096).map { bits in
+        let digits: UnsafePointer<UInt8> = alphabet.utf8Start
+        return (UInt16(digits[bits >> 6]) << 8 | UInt16(digits[bits & 63])).bigEndian
+    }
 
     package static func encode(_ bytes: [UInt8]) -> String {
         let count = length(of: bytes.count)
         return String(unsafeUninitializedCapacity: count) { text in
-            encode(bytes, into: text)
+            bytes.withUnsafeBytes { encode($0, into: UnsafeMutableRawBufferPointer(text)) }
             return count
         }
     }
@@ -29,11 +34,26 @@ package enum Base64 {
     static func length(of bytes: Int) -> Int { (bytes + 2) / 3 * 4 }
 
     /// Writes the text to the beginning of a buffer that has room for it.
-    static func encode(_ bytes: [UInt8], into text: UnsafeMutableBufferPointer<UInt8>) {
+    static func encode(_ bytes: UnsafeRawBufferPointer, into text: UnsafeMutableRawBufferPointer) {
         precondition(text.count >= length(of: bytes.count), "no room for the text")
-        let alphabet: UnsafePointer<UInt8> = alphabet.utf8Start
-        var place: Int = 0
         var index: Int = 0
+        var place: Int = 0
+        pairs.withUnsafeBufferPointer { pairs in
+            // Six bytes at a time, of the eight that are read.
+            while index &+ 8 <= bytes.count {
+                let bits: UInt64 = bytes.loadUnaligned(fromByteOffset: index, as: UInt64.self)
+                    .bigEndian
+                for step in 0..<4 {
+                    let pair: UInt16 = pairs[
+                        Int(truncatingIfNeeded: bits &>> (52 &- 12 &* step)) & 0xFFF
+                    ]
+                    text.storeBytes(of: pair, toByteOffset: place &+ 2 &* step, as: UInt16.self)
+                }
+                index &+= 6
+                place &+= 8
+            }
+        }
+        let alphabet: UnsafePointer<UInt8> = alphabet.utf8Start
         while index < bytes.count {
             let left: Int = bytes.count &- index
             var bits = Int(bytes[index]) << 16

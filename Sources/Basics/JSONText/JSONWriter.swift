@@ -151,17 +151,17 @@ extension JSONWriter {
     }
 
     /// Writes bytes as a string, or nothing if they are not UTF-8.
-    package mutating func member(_ name: StaticString, ifUTF8 text: [UInt8]) {
+    package mutating func member(_ name: StaticString, ifUTF8 text: ArraySlice<UInt8>) {
         guard text.withUnsafeBufferPointer(JSONReader.isUTF8) else { return }
         key(name)
         text.withUnsafeBufferPointer { JSONEscaping.required.append(utf8: $0, to: &bytes) }
         commaDue = true
     }
 
-    package mutating func member(_ name: StaticString, inBase64 data: [UInt8]) {
+    package mutating func member(_ name: StaticString, inBase64 data: ArraySlice<UInt8>) {
         let count = Base64.length(of: data.count)
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: count) { text in
-            Base64.encode(data, into: text)
+            data.withUnsafeBytes { Base64.encode($0, into: UnsafeMutableRawBufferPointer(text)) }
             member(name, plain: UnsafeBufferPointer(rebasing: text[..<count]))
         }
     }

@@ -27,6 +27,12 @@ package struct PingPongMessage: Equatable, Sendable {
     /// unless the payload is a JSON object with at least one of the two names.
     package init?(payload: [UInt8]) { self.init(payload, at: payload.indices) }
 
+    /// Copies only what may be a message of the game.
+    package init?(content: ArraySlice<UInt8>) {
+        guard Self.beginsLikeObject(content.span) else { return nil }
+        self.init(payload: Array(content))
+    }
+
     private init?(_ bytes: [UInt8], at range: Range<Int>) {
         let payload: Span<UInt8> = bytes.span.extracting(range)
         guard Self.beginsLikeObject(payload) else { return nil }

@@ -107,7 +107,7 @@ package struct SQSResults: Sendable {
         json.member("MessageId", job.token.job.uuid)
         json.member("ReceiptHandle", job.token.text)
         json.member("MD5OfBody", md5(body))
-        json.member("Body", ifUTF8: body)
+        json.member("Body", ifUTF8: body[...])
         if !poll.systemAttributes.isEmpty {
             let known: KeyValuePairs<String, String?> = [
                 "ApproximateReceiveCount": "\(job.attempt)",
@@ -144,9 +144,9 @@ extension JSONWriter {
             openObject()
             member("DataType", attribute.type)
             if attribute.isBinary {
-                member("BinaryValue", inBase64: attribute.value)
+                member("BinaryValue", inBase64: attribute.value[...])
             } else {
-                member("StringValue", ifUTF8: attribute.value)
+                member("StringValue", ifUTF8: attribute.value[...])
             }
             closeObject()
         }

@@ -104,6 +104,9 @@ package struct InboxMessage: Equatable, Sendable {
     package var carrier: MessageCarrier { segment.origin.carrier }
     /// A copy, unless the message has come alone.
     package var payload: [UInt8] { segment.payloads[Int(index)] }
+    package var content: ArraySlice<UInt8> {
+        segment.payloads.bytes[segment.payloads.range(at: Int(index))]
+    }
     package var payloadBytes: Int { Int(byteCount) }
     /// The topic that the sender has named; see `TopicName`.
     package var topic: String? { segment.origin.topic }

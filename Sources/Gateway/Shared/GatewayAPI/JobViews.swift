@@ -154,13 +154,13 @@ extension JSONWriter {
     /// Writes `bytes`, `text`, `json` and `base64`, as far as the payload has these forms.
     package mutating func members(ofPayload payload: [UInt8]) {
         member("bytes", payload.count)
-        member("text", ifUTF8: payload)
+        member("text", ifUTF8: payload[...])
         var reader = JSONReader(payload, maximumDepth: Self.payloadDepth)
         if let value = try? reader.compactValue(), (try? reader.finish()) != nil {
             key("json")
             raw(value[...])
         }
-        member("base64", inBase64: payload)
+        member("base64", inBase64: payload[...])
     }
 
     package mutating func member(attributes: [String: String]) {

@@ -37,7 +37,7 @@ struct DeadLettersRoute: Sendable {
             payloadBytes: MessagesRoute.payloadBytes
         )
         let letters = try await consumers.required().journal.answer(to: operation)
-        let payloads = letters.reduce(0) { $0 + $1.message.payload.count }
+        let payloads = letters.reduce(0) { $0 + $1.message.content.count }
         let body = DeadLettersBody(letters: letters.map { DeadLettersBody.Letter($0) })
         return Response(json: body, capacity: 128 + 256 * letters.count + 3 * payloads)
     }

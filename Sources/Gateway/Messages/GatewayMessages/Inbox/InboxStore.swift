@@ -43,7 +43,7 @@ final class InboxStore: Sendable {
 
         init(_ messages: [InboxMessage]) {
             self.messages = messages
-            bytes = messages.reduce(0) { $0 + $1.payload.count }
+            bytes = messages.reduce(0) { $0 + $1.payloadBytes }
         }
 
         /// What counts against `waitingLimit`.
@@ -341,9 +341,10 @@ extension JournalMessage {
             sender: message.sender,
             carrier: message.carrier.rawValue,
             topic: message.topic,
-            payload: message.payload,
+            payload: [],
             isTransient: message.isPing
         )
+        content = message.content
     }
 }
 

@@ -31,13 +31,13 @@ struct MessageWriter {
         json.member("attempt", attempt)
         json.raw(rendered[...])
         json.member("topic", message.topic)
-        json.member("bytes", message.payload.count)
-        if let game = PingPongMessage(payload: message.payload) {
+        json.member("bytes", message.content.count)
+        if let game = PingPongMessage(content: message.content) {
             json.member("key", game.key)
             json.member("value", game.value)
         }
-        json.member("text", ifUTF8: message.payload)
-        json.member("base64", inBase64: message.payload)
+        json.member("text", ifUTF8: message.content)
+        json.member("base64", inBase64: message.content)
         json.closeObject()
     }
 

@@ -59,7 +59,7 @@ struct MessagesRoute: Sendable {
     }
 
     private static func response(_ lease: Lease, _ wanted: ConsumerQueue.Wanted) -> Response {
-        let payloads = lease.entries.reduce(0) { $0 + $1.message.payload.count }
+        let payloads = lease.entries.reduce(0) { $0 + $1.message.content.count }
         var json = JSONWriter(capacity: 192 + 224 * lease.entries.count + 3 * payloads)
         json.write(lease, to: wanted.consumer, for: wanted.lease)
         return Response(json: json)

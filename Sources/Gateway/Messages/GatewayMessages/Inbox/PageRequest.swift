@@ -62,7 +62,7 @@ final class PageRequest: Sendable {
         if !query.isPeeking {
             feed.noteFetch(of: page.withheld.isEmpty ? numbers : (numbers + page.withheld).sorted())
         }
-        let payloads = page.entries.reduce(0) { $0 + $1.message.payload.count }
+        let payloads = page.entries.reduce(0) { $0 + $1.message.payloadBytes }
         var json = JSONWriter(capacity: 128 + 192 * page.entries.count + 3 * payloads)
         json.write(page)
         return Response(json: json)

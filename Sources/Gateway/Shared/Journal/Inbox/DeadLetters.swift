@@ -167,7 +167,7 @@ extension JournalTransaction {
                     message: message
                 )
             )
-            room -= message.payload.count
+            room -= message.content.count
             return letters.count < size.messages && room > 0
         }
         return letters

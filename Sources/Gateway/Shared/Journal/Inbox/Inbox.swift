@@ -231,7 +231,7 @@ struct PageBuilder {
 
     mutating func add(_ entry: JournalPage.Entry) -> Bool {
         guard hasRoom(for: entry.sequence) else { return false }
-        bytes += entry.message.payload.count
+        bytes += entry.message.content.count
         entries.append(entry)
         return true
     }

@@ -79,11 +79,12 @@ extension InboxRoom {
         deleted = try row.number(prefix + "deleted")
     }
 
-    func fields(prefix: String) -> [StateRow.Field] {
-        [
-            (prefix + "messages", .count(messages)), (prefix + "bytes", .count(bytes)),
-            (prefix + "received", .number(received)), (prefix + "oldest", .number(oldest)),
-            (prefix + "newest", .number(newest)), (prefix + "deleted", .number(deleted)),
-        ]
+    func listFields(prefix: StaticString, to add: StateRow.Add) {
+        add(prefix, "messages", Int64(messages))
+        add(prefix, "bytes", Int64(bytes))
+        add(prefix, "received", Int64(bitPattern: received))
+        add(prefix, "oldest", Int64(bitPattern: oldest))
+        add(prefix, "newest", Int64(bitPattern: newest))
+        add(prefix, "deleted", Int64(bitPattern: deleted))
     }
 }

@@ -9,7 +9,8 @@ package struct JournalMessage: Equatable, Sendable {
     /// How the message came; the journal stores this word as it is.
     package var carrier: String
     package var topic: String?
-    package var payload: [UInt8]
+    /// The payload, which may share the buffer of the messages that came with it.
+    package var content: ArraySlice<UInt8>
     /// Whether the message is owed to no reader; a durable one is never stored as transient.
     package var isTransient: Bool
     /// Whether the message has failed its checksum; it then has no payload, and no reader gets it.
@@ -27,18 +28,24 @@ package struct JournalMessage: Equatable, Sendable {
         self.sender = sender
         self.carrier = carrier
         self.topic = topic
-        self.payload = payload
+        content = payload[...]
         self.isTransient = isTransient
+    }
+
+    /// A copy, unless `content` has its buffer alone.
+    package var payload: [UInt8] {
+        get { Array(content) }
+        set { content = newValue[...] }
     }
 
     mutating func markDamaged() {
         isDamaged = true
-        payload = []
+        content = []
     }
 
     /// Bytes that the message counts for: its fields and 64 for the row.
     var size: Int {
-        payload.count + (sender?.utf8.count ?? 0) + carrier.utf8.count + (topic?.utf8.count ?? 0)
+        content.count + (sender?.utf8.count ?? 0) + carrier.utf8.count + (topic?.utf8.count ?? 0)
             + 64
     }
 }

@@ -310,7 +310,7 @@ private struct Leasing {
     private mutating func add(_ entries: [JournalPage.Entry], attempt: Int) -> [LeasedRange] {
         var leased = entries.map { Lease.Entry($0, attempt: attempt) }
         leased.removeAll(where: \.message.isDamaged)
-        let bytes = entries.reduce(0) { $0 + $1.message.payload.count }
+        let bytes = entries.reduce(0) { $0 + $1.message.content.count }
         room -= Amount(messages: leased.count, bytes: bytes)
         if lease.entries.isEmpty { lease.entries = leased } else { lease.entries += leased }
         return LeasedRange.ranges(of: leased, ends: ends)

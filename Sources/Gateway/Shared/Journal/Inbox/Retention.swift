@@ -62,17 +62,19 @@ extension Backlog {
         formerConsumersLost = try row.number("former_lost")
     }
 
-    var fields: [StateRow.Field] {
-        [
-            ("durable_messages", .count(durable.messages)),
-            ("durable_bytes", .count(durable.bytes)),
-            ("owed_messages", .count(others.messages)), ("owed_bytes", .count(others.bytes)),
-            ("fetched_messages", .count(fetched.messages)),
-            ("fetched_bytes", .count(fetched.bytes)),
-            ("unread", .count(unread)), ("unread_lost", .number(unreadLost)),
-            ("unread_lost_at", .time(unreadLostAt)), ("next_place", .integer(nextPlace)),
-            ("review_from", .number(reviewFrom)), ("former_lost", .number(formerConsumersLost)),
-        ]
+    func listFields(to add: StateRow.Add) {
+        add("", "durable_messages", Int64(durable.messages))
+        add("", "durable_bytes", Int64(durable.bytes))
+        add("", "owed_messages", Int64(others.messages))
+        add("", "owed_bytes", Int64(others.bytes))
+        add("", "fetched_messages", Int64(fetched.messages))
+        add("", "fetched_bytes", Int64(fetched.bytes))
+        add("", "unread", Int64(unread))
+        add("", "unread_lost", Int64(bitPattern: unreadLost))
+        add("", "unread_lost_at", unreadLostAt)
+        add("", "next_place", nextPlace)
+        add("", "review_from", reviewFrom.map { Int64(bitPattern: $0) })
+        add("", "former_lost", Int64(bitPattern: formerConsumersLost))
     }
 }
 

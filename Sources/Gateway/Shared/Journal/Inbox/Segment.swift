@@ -105,7 +105,7 @@ struct NewSegment {
         self.isDurable = isDurable
         amount = Amount(messages: 1, bytes: message.size)
         checksum = MessageChecksum(originOf: message)
-        addChecksum(of: message.payload, as: number)
+        addChecksum(of: message.content, as: number)
     }
 
     var last: UInt64 { first + UInt64(amount.messages) - 1 }
@@ -116,22 +116,22 @@ struct NewSegment {
     /// Appends a message; false if it needs another segment.
     mutating func append(_ message: JournalMessage, as number: UInt64, isDurable: Bool) -> Bool {
         guard number == last + 1, isDurable == self.isDurable, amount.messages < Self.messageLimit,
-            max(packed.count, head.payload.count) + message.payload.count <= Self.byteLimit,
+            max(packed.count, head.content.count) + message.content.count <= Self.byteLimit,
             message.hasSameOrigin(as: head)
         else { return false }
-        if packed.isEmpty { pack(head.payload) }
-        pack(message.payload)
-        addChecksum(of: message.payload, as: number)
+        if packed.isEmpty { pack(head.content) }
+        pack(message.content)
+        addChecksum(of: message.content, as: number)
         amount += Amount(messages: 1, bytes: message.size)
         return true
     }
 
-    private mutating func addChecksum(of payload: [UInt8], as number: UInt64) {
+    private mutating func addChecksum(of payload: ArraySlice<UInt8>, as number: UInt64) {
         let sum: UInt32 = checksum.of(payload, seal: Seal.of(number))
         withUnsafeBytes(of: sum.bigEndian) { checksums += $0 }
     }
 
-    private mutating func pack(_ payload: [UInt8]) {
+    private mutating func pack(_ payload: ArraySlice<UInt8>) {
         packed.append(UInt8(truncatingIfNeeded: payload.count >> 8))
         packed.append(UInt8(truncatingIfNeeded: payload.count))
         packed.append(contentsOf: payload)
@@ -256,7 +256,7 @@ extension JournalTransaction {
                 var message: JournalMessage = origin
                 if let payload { message.payload = Array(UnsafeBufferPointer(rebasing: payload)) }
                 let seal: UInt32 = isSealed ? Seal.of(number) : 0
-                if payload == nil || checksum?.of(message.payload, seal: seal) ?? sum != sum {
+                if payload == nil || checksum?.of(message.content, seal: seal) ?? sum != sum {
                     message.markDamaged()
                     damage?.note(.inbox(sequence: number))
                 }

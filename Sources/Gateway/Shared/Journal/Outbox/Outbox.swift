@@ -87,7 +87,7 @@ extension JournalOperation {
                 let seal: UInt32 = try row.integer(8) == 0 ? 0 : Seal.of(message: message.message)
                 if seal != 0 || sum != Seal.missingChecksum {
                     let checksum = MessageChecksum(topic: message.topic)
-                    message.isDamaged = checksum.of(payload, seal: seal) != sum
+                    message.isDamaged = checksum.of(payload[...], seal: seal) != sum
                 }
                 messages.append(message)
                 room -= payload.count + (message.topic?.utf8.count ?? 0)

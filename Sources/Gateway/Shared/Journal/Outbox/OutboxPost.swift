@@ -26,7 +26,7 @@ package struct OutboxPost: Equatable, Sendable {
         self.recipients = recipients
         self.message = message
         self.ttl = ttl
-        checksum = MessageChecksum(topic: topic).of(payload, seal: Seal.of(message: message))
+        checksum = MessageChecksum(topic: topic).of(payload[...], seal: Seal.of(message: message))
     }
 
     /// Bytes that a copy counts for: its fields and 64 for the row.

@@ -49,8 +49,13 @@ struct JournalState: Equatable, Sendable {
 }
 
 extension JournalState {
-    private static let columns: [String] =
-        JournalState(identity: 0, firstSequence: 1, wall: 0).fields.map(\.column)
+    private static let columns: [String] = {
+        var columns: [String] = []
+        JournalState(identity: 0, firstSequence: 1, wall: 0).listFields { prefix, name, _ in
+            columns.append("\(prefix)\(name)")
+        }
+        return columns
+    }()
 
     private static let replacement = """
         INSERT OR REPLACE INTO state (id, \(columns.joined(separator: ", ")))
@@ -83,21 +88,27 @@ extension JournalState {
         consumers = try Consumer.all(in: connection)
     }
 
-    private var fields: [StateRow.Field] {
-        let own: [StateRow.Field] = [
-            ("identity", .number(identity)), ("time", .integer(clock.time)),
-            ("wall", .integer(clock.wall)), ("inbox_first", .number(inboxFirst)),
-            ("inbox_next", .number(inboxNext)), ("outbox_next", .number(outboxNext)),
-            ("outbox_messages", .count(outbox.messages)), ("outbox_bytes", .count(outbox.bytes)),
-            ("outbox_fates", .count(outboxFates)), ("key_next", .number(keyNext)),
-            ("keys", .count(keys)), ("answer_bytes", .count(answerBytes)),
-            ("dead_letter_next", .number(deadLetterNext)),
-            ("dead_letters", .count(deadLetters.messages)),
-            ("dead_letter_bytes", .count(deadLetters.bytes)),
-            ("streams", .count(streams)), ("members", .count(members)),
-        ]
-        return own + messages.fields(prefix: "inbox_") + transient.fields(prefix: "transient_")
-            + backlog.fields
+    private func listFields(to add: StateRow.Add) {
+        add("", "identity", Int64(bitPattern: identity))
+        add("", "time", clock.time)
+        add("", "wall", clock.wall)
+        add("", "inbox_first", Int64(bitPattern: inboxFirst))
+        add("", "inbox_next", Int64(bitPattern: inboxNext))
+        add("", "outbox_next", Int64(bitPattern: outboxNext))
+        add("", "outbox_messages", Int64(outbox.messages))
+        add("", "outbox_bytes", Int64(outbox.bytes))
+        add("", "outbox_fates", Int64(outboxFates))
+        add("", "key_next", Int64(bitPattern: keyNext))
+        add("", "keys", Int64(keys))
+        add("", "answer_bytes", Int64(answerBytes))
+        add("", "dead_letter_next", Int64(bitPattern: deadLetterNext))
+        add("", "dead_letters", Int64(deadLetters.messages))
+        add("", "dead_letter_bytes", Int64(deadLetters.bytes))
+        add("", "streams", Int64(streams))
+        add("", "members", Int64(members))
+        messages.listFields(prefix: "inbox_", to: add)
+        transient.listFields(prefix: "transient_", to: add)
+        backlog.listFields(to: add)
     }
 
     /// Whether no more than the time has changed since `former`.
@@ -120,13 +131,18 @@ extension JournalState {
         where index >= saved.count || saved[index] != consumer {
             try consumer.save(connection)
         }
-        try connection.run(Self.replacement, fields.map(\.value))
+        try connection.run(Self.replacement) { parameters in
+            listFields { _, _, value in
+                if let value { parameters.add(integer: value) } else { parameters.addNull() }
+            }
+        }
     }
 }
 
 /// The row of the table `state`, whose columns are read by their names.
 struct StateRow {
-    typealias Field = (column: String, value: StoredValue)
+    /// Takes the name of a column, in two parts, and its value.
+    typealias Add = (_ prefix: StaticString, _ name: StaticString, Int64?) -> Void
 
     private let columns: [String]
     private let row: StoredRow

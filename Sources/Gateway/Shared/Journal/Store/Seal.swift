@@ -66,13 +66,15 @@ struct MessageChecksum {
     }
 
     /// - `seal`: 0 for a row without one.
-    func of(_ payload: [UInt8], seal: UInt32) -> UInt32 { Checksum.of(payload) ^ origin ^ seal }
+    func of(_ payload: ArraySlice<UInt8>, seal: UInt32) -> UInt32 {
+        payload.withUnsafeBytes(Checksum.of) ^ origin ^ seal
+    }
 }
 
 extension JournalMessage {
     /// The column `checksum` of a row that has this message alone.
     func checksum(seal: UInt32) -> Int64 {
-        Int64(MessageChecksum(originOf: self).of(payload, seal: seal))
+        Int64(MessageChecksum(originOf: self).of(content, seal: seal))
     }
 }
 

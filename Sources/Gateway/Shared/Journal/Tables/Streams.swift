@@ -115,15 +115,20 @@ extension JournalTransaction {
     fileprivate mutating func advanceStream(
         to position: StreamPosition
     ) throws(StorageFailure) -> Bool {
-        let key: [StoredValue] = [.name(position.peer), .bytes(position.stream.bytes)]
-        if let highest = try highest(in: position) {
-            guard highest < position.sequence else { return false }
-            try connection.run(
-                "UPDATE stream SET highest = ?, heard = ? WHERE peer = ? AND stream = ?",
-                [.number(position.sequence), .integer(now)] + key
-            )
-            return true
+        // Numbers from 2^63 on are stored as negative ones, and are higher than all others.
+        let sql: String = """
+            UPDATE OR FAIL stream SET highest = ?1, heard = ?2 WHERE peer = ?3 AND stream = ?4
+            AND (highest < 0, highest) < (?1 < 0, ?1)
+            """
+        try connection.run(sql) { [now] in
+            $0.add(number: position.sequence)
+            $0.add(integer: now)
+            $0.add(name: position.peer)
+            $0.add(bytes: position.stream.bytes)
         }
+        guard connection.changes == 0 else { return true }
+        guard try highest(in: position) == nil else { return false }
+        let key: [StoredValue] = [.name(position.peer), .bytes(position.stream.bytes)]
         if case .lane = position.stream { try deleteLane(of: position.peer) }
         try makeRoom(forStreamOf: position.peer)
         try connection.run(
@@ -198,11 +203,17 @@ package enum SenderStream: Hashable, Sendable {
 extension SenderStream {
     /// The stored form: a letter and the numbers, big-endian.
     var bytes: [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(17)
         switch self {
         case .lane(let high, let low):
-            [Self.laneLetter] + Self.bytes(of: high) + Self.bytes(of: low)
-        case .outbox(let identity): [Self.outboxLetter] + Self.bytes(of: identity)
+            bytes.append(Self.laneLetter)
+            withUnsafeBytes(of: (high.bigEndian, low.bigEndian)) { bytes += $0 }
+        case .outbox(let identity):
+            bytes.append(Self.outboxLetter)
+            withUnsafeBytes(of: identity.bigEndian) { bytes += $0 }
         }
+        return bytes
     }
 
     /// Reads the stored form; `nil` for any other bytes.
@@ -217,10 +228,6 @@ extension SenderStream {
 
     private static let laneLetter = UInt8(ascii: "L")
     private static let outboxLetter = UInt8(ascii: "O")
-
-    private static func bytes(of number: UInt64) -> [UInt8] {
-        (0..<8).map { UInt8(truncatingIfNeeded: number >> (56 - 8 * $0)) }
-    }
 
     private static func number(_ bytes: ArraySlice<UInt8>) -> UInt64 {
         bytes.reduce(0) { $0 << 8 | UInt64($1) }
