@@ -74,7 +74,8 @@ def work(load: Load, ports: list[int], number: int) -> None:
         client.link.close()
 
 
-def count(load: Load, program: str) -> int:
+def count(load: Load, program: str) -> tuple[int, float]:
+    """A job's instructions, and its hand-overs to the pool of tasks."""
     with workspace("bench") as space:
         nodes = Nodes(space, program, NODES, has_disks=True)
         for number in range(NODES):
@@ -82,4 +83,5 @@ def count(load: Load, program: str) -> int:
         nodes.count()
         for number in range(load.rounds):
             work(load, nodes.ports, NODES + number)
-        return sum(nodes.count()) // (load.rounds * load.clients * load.size)
+        jobs = load.rounds * load.clients * load.size
+        return sum(nodes.count()) // jobs, nodes.calls("swift_task_enqueueGlobalImpl") / jobs

@@ -42,6 +42,14 @@ def total(dump: Path) -> int:
     return int(re.findall(r"^totals: (\d+)", dump.read_text(), re.MULTILINE)[0])
 
 
+def calls(dump: Path, function: str) -> int:
+    """A dump spells each name once, and then refers to it by its number."""
+    text = dump.read_text()
+    numbers = re.findall(rf"fn=(\(\d+\)) {function}$", text, re.MULTILINE)
+    return sum(int(count) for number in numbers
+               for count in re.findall(rf"cfn={re.escape(number)}.*\ncalls=(\d+)", text))
+
+
 class Nodes:
     """A cluster under callgrind. Its clocks run a hundred times slower, so that a busy machine
     causes no timeout, and work by the clock hardly counts. A quiet node has the real clock instead,
@@ -91,3 +99,7 @@ class Nodes:
         self.dumps += 1
         files = (self.folder.glob(f"count{node}.{self.dumps}-*") for node in range(len(self.pids)))
         return [sum(map(total, threads)) for threads in files]
+
+    def calls(self, function: str) -> int:
+        """How often all nodes have called it, during the last count."""
+        return sum(calls(dump, function) for dump in self.folder.glob(f"count*.{self.dumps}-*"))

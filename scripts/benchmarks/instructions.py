@@ -14,6 +14,8 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
+import counted_bodies
+import counted_inbox
 import counted_jobs
 import counted_members
 import counted_messages
@@ -171,9 +173,11 @@ def check(program: str) -> bool:
             title, found = CASES[name].title, count(CASES[name], program, is_alone=True)
         elif sent := counted_messages.LOADS.get(name):
             title, found = sent.title, counted_messages.count(sent, program)
+        elif name in counted_inbox.TITLES:
+            title, found = counted_inbox.TITLES[name], counted_inbox.count(program)[name]
         else:
             load = counted_jobs.LOADS[name]
-            title, found = load.title, counted_jobs.count(load, program)
+            title, found = load.title, counted_jobs.count(load, program)[0]
         print(f"{title}: {found:,} instructions; the budget is {budget:,}")
         if not LOWEST_SHARE * budget <= found <= budget:
             print("  too many" if found > budget else f"  lower the budget in {BUDGETS.name}")
@@ -193,12 +197,19 @@ def main() -> int:
         own = count(case, arguments.program)
         peer = count(case, None) if case.instances else None
         print(f"{case.title:40}{own:10,}" + (f"{peer:10,}{own / peer:8.2f}" if peer else ""))
-    print("\ninstructions of three nodes")
+    print(f"\n{'instructions of three nodes':40}{'':10}{'hand-overs':>12}")
     for load in counted_jobs.LOADS.values():
-        print(f"{load.title:40}{counted_jobs.count(load, arguments.program):10,}")
+        instructions, handovers = counted_jobs.count(load, arguments.program)
+        print(f"{load.title:40}{instructions:10,}{handovers:12.2f}")
     print("\ninstructions of the dearest shape")
     for sent in counted_messages.LOADS.values():
         print(f"{sent.title:40}{counted_messages.count(sent, arguments.program):10,}")
+    print("\ninstructions of the recipient")
+    for name, instructions in counted_inbox.count(arguments.program).items():
+        print(f"{counted_inbox.TITLES[name]:40}{instructions:10,}")
+    print("\ncopies of a byte, at two nodes")
+    for body in counted_bodies.LOADS:
+        print(f"{body.title:40}{counted_bodies.count(body, arguments.program):10.2f}")
     sizes = counted_members.SIZES
     print(f"\n{'instructions of a node, with members':40}{sizes[0]:10,}{sizes[1]:10,}{'ratio':>8}")
     counts = [counted_members.count(size, arguments.program) for size in sizes]

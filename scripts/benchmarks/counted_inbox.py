@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Counts what a recipient with a journal takes for a message of 200 bytes, and for its reading."""
+
+import contextlib
+import functools
+import os
+
+from counted_messages import post
+from counting import Nodes
+from lab.workspace import workspace
+
+TITLES: dict[str, str] = {
+    "stored": "a message alone, at a journal",
+    "stored-batch": "the same in batches",
+    "read": "a message read in pages",
+}
+PAGE: int = 1000
+
+
+@functools.cache
+def count(program: str) -> dict[str, int]:
+    """A consumer is registered, and the inbox is full."""
+    with workspace("bench") as space:
+        nodes = Nodes(space, program, 2, has_disks=True, options=("--http-threads=1",))
+        recipient, sender = nodes.all
+        with contextlib.closing(sender.connect()) as link:
+
+            def send(requests: int, size: int) -> int:
+                for _ in range(requests):
+                    post(link, [{"to": "node0", "text": os.urandom(100).hex()}
+                                for _ in range(size)])
+                return nodes.count()[0] // (requests * size)
+
+            send(11, PAGE)
+            recipient.get("/messages?consumer=counted&start=next")
+            send(16, 1)
+            counts = {"stored": send(64, 1), "stored-batch": send(3, PAGE)}
+        first = recipient.get(f"/messages?after={2**62}")["next"] - 1 - 3 * PAGE
+        for after in range(first, first + 3 * PAGE, PAGE):
+            nodes.count()
+            if len(recipient.get(f"/messages?limit={PAGE}&after={after}")["messages"]) != PAGE:
+                raise RuntimeError("a page is not full")
+        return counts | {"read": nodes.count()[0] // PAGE}
