@@ -79,7 +79,7 @@ final class CertificateDriver: NodeFeature {
         self.sites = sites
         self.version = version
         self.logger = logger
-        sites.answerChallenges { [state] host, token in state.answer(to: token, at: host) }
+        sites.challenges.answer { [state] host, token in state.answer(to: token, at: host) }
     }
 
     func add(to router: inout Router) {

@@ -52,17 +52,13 @@ final class PublicRoute: Sendable {
         var servers: [Server] = []
     }
 
-    /// Returns the answer to a token of an order for a host.
-    typealias ChallengeAnswers = @Sendable (_ host: String, _ token: String) -> String?
-
     let proxy: RequestProxy
+    let challenges = ChallengeRoute()
     private let monitor: RequestMonitor
     private let visitors: VisitorQuota
     private let passwords = PasswordGate()
-    private let challenges = ChallengeFiles()
     private let rules: Mutex<Rules>
     private let sources = Mutex(Sources())
-    private let answers = Mutex<ChallengeAnswers?>(nil)
     /// When the listeners may close; `nil` until the node begins to stop.
     private let closing = Mutex<ContinuousClock.Instant?>(nil)
 
@@ -104,10 +100,6 @@ final class PublicRoute: Sendable {
     }
 
     func show(_ ordered: HostCertificates) { change { $0.ordered = ordered } }
-
-    func answerChallenges(with answer: @escaping ChallengeAnswers) {
-        answers.withLock { $0 = answer }
-    }
 
     private func change(_ body: (inout Sources) -> Void) {
         sources.withLock { sources in
@@ -193,7 +185,9 @@ final class PublicRoute: Sendable {
             return .now(.bare(isReady ? .ok : .serviceUnavailable))
         }
         let isChallenge: Bool = ChallengeFiles.isChallenge(request.head)
-        if isChallenge, let reply = challenge(request, client, rules.settings) { return reply }
+        if isChallenge, let reply = challenges.reply(request, client, rules.settings) {
+            return reply
+        }
         guard let (host, site) = rules.sites.site(of: request.head.fields) else {
             // A browser reuses a connection for each host of its certificate, until it gets 421.
             let status: HTTPStatus = request.isHTTP2 ? HTTPStatus(421) : .notFound
@@ -373,31 +367,5 @@ final class PublicRoute: Sendable {
         var shown: Response = view.applied(to: response)
         shown.fields.set("Cache-Control", "no-store")
         return .now(shown)
-    }
-
-    /// Answers for any host, so that a site can have its certificate before it is published.
-    ///
-    /// - Returns: `nil` if challenges are left to the applications.
-    private func challenge(
-        _ request: Request,
-        _ client: RemoteClient,
-        _ settings: PublicSettings
-    ) -> StreamedReply? {
-        let name = SiteTable.host(of: request.fields[.host] ?? "")
-        if settings.acme != nil,
-            let answer = answers.withLock({ $0 })?(name, ChallengeFiles.token(in: request.path))
-        {
-            return .now(Response(fields: ["Content-Type": "text/plain"], body: Array(answer.utf8)))
-        }
-        var missing: Response = .bare(.notFound)
-        // The query keeps two gateways from sending a client back and forth.
-        if let peer = settings.challengePeer, request.rawQuery == nil {
-            missing = Response(HTTPStatus(302), fields: ["Location": "\(peer)\(request.path)?last"])
-        }
-        guard let root = settings.challengeRoot else {
-            // An application that could answer would get a certificate for the host.
-            return settings.challengePeer == nil && settings.acme == nil ? nil : .now(missing)
-        }
-        return challenges.serve(root + request.path, to: client, otherwise: missing)
     }
 }

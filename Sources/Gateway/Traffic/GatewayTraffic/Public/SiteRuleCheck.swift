@@ -185,7 +185,7 @@ package struct SiteRuleCheck {
                     problem: "\(open.text) leads to the service \(open.publication.service) around "
                         + "the key \(key) of \(guarded.text)",
                     remedy:
-                        "give \"\(open.text)\" the same \(key), or publish another application there"
+                        "give \"\(open.text)\" the same \(key), or publish another service there"
                 )
             }
         }
