@@ -7,41 +7,23 @@ import Synchronization
 /// The value, the task's cancellation and a timeout race, and the first counts. `finish` tells the
 /// loser so, who can then give back what the value holds. A cancelled task gets `nil`, and tidies
 /// up itself. So no code of the owner runs in a cancellation, and `finish` is safe under any lock.
-package final class Waiter<Value: Sendable>: Sendable {
-    private enum State {
-        case open(CheckedContinuation<Value?, Never>?)
-        case ended(Value?)
-    }
+@usableFromInline
+package struct Waiter<Value: Sendable>: Sendable {
+    @usableFromInline let untyped: UntypedWaiter
 
-    private let state = Mutex(State.open(nil))
+    @inlinable
+    package init() { untyped = UntypedWaiter() }
 
-    package init() {}
+    package var id: ObjectIdentifier { ObjectIdentifier(untyped) }
 
     /// Ends the wait, also one that has not begun; returns false if it had ended already.
-    @discardableResult
-    package func finish(with value: Value?) -> Bool {
-        let former: State = state.withLock { state in
-            guard case .open(let task) = state else { return .ended(nil) }
-            return exchange(&state, with: .ended(task == nil ? value : nil))
-        }
-        guard case .open(let task) = former else { return false }
-        task?.resume(returning: value)
-        return true
-    }
+    @inlinable @discardableResult
+    package func finish(with value: Value?) -> Bool { untyped.finish(with: value.map { $0 }) }
 
     /// Returns the value, or `nil` if the task is cancelled first; call it once.
+    @inlinable
     package func wait(isolation: isolated (any Actor)? = #isolation) async -> Value? {
-        await withTaskCancellationHandler {
-            await withCheckedContinuation { task in
-                let former: State = state.withLock { state in
-                    guard case .open = state else { return exchange(&state, with: .ended(nil)) }
-                    return exchange(&state, with: .open(task))
-                }
-                if case .ended(let value) = former { task.resume(returning: value) }
-            }
-        } onCancel: {
-            finish(with: nil)
-        }
+        await untyped.wait().flatMap { $0 as? Value }
     }
 
     /// Also `nil` after the timeout.
@@ -64,12 +46,55 @@ package final class Waiter<Value: Sendable>: Sendable {
     }
 }
 
+/// The state of a `Waiter`.
+///
+/// It is not generic, because each step would look up its types. That took a fifth of the
+/// instructions of a job.
+@usableFromInline
+final class UntypedWaiter: Sendable {
+    private enum State {
+        case open(CheckedContinuation<(any Sendable)?, Never>?)
+        case ended((any Sendable)?)
+    }
+
+    private let state = Mutex(State.open(nil))
+
+    @usableFromInline
+    init() {}
+
+    @usableFromInline @discardableResult
+    func finish(with value: (any Sendable)?) -> Bool {
+        let former: State = state.withLock { state in
+            guard case .open(let task) = state else { return .ended(nil) }
+            return exchange(&state, with: .ended(task == nil ? value : nil))
+        }
+        guard case .open(let task) = former else { return false }
+        task?.resume(returning: value)
+        return true
+    }
+
+    @usableFromInline
+    func wait(isolation: isolated (any Actor)? = #isolation) async -> (any Sendable)? {
+        await withTaskCancellationHandler {
+            await withCheckedContinuation { task in
+                let former: State = state.withLock { state in
+                    guard case .open = state else { return exchange(&state, with: .ended(nil)) }
+                    return exchange(&state, with: .open(task))
+                }
+                if case .ended(let value) = former { task.resume(returning: value) }
+            }
+        } onCancel: {
+            finish(with: nil)
+        }
+    }
+}
+
 /// Waiters, each under a number.
 ///
 /// It has no lock. Keep it under the lock of the state that the tasks wait for, so that no value
 /// is missed between checking that state and `add`.
 package struct WaiterTable<Value: Sendable>: Sendable {
-    private var waiters: [UInt64: Waiter<Value>] = [:]
+    private var waiters: [UInt64: UntypedWaiter] = [:]
     private var last: UInt64 = 0
 
     package init() {}
@@ -80,18 +105,19 @@ package struct WaiterTable<Value: Sendable>: Sendable {
     @discardableResult
     package mutating func add(_ waiter: Waiter<Value>, as number: UInt64? = nil) -> UInt64 {
         last += 1
-        waiters[number ?? last] = waiter
+        waiters[number ?? last] = waiter.untyped
         return number ?? last
     }
 
     /// Removes a waiter and gives it the value; returns false if no task takes that.
     @discardableResult
     package mutating func finish(_ number: UInt64, with value: Value?) -> Bool {
-        waiters.removeValue(forKey: number)?.finish(with: value) == true
+        waiters.removeValue(forKey: number)?.finish(with: value.map { $0 }) == true
     }
 
     /// Ends every wait without a value.
     package mutating func finishAll() {
+        guard !waiters.isEmpty else { return }
         for waiter in exchange(&waiters, with: [:]).values { waiter.finish(with: nil) }
     }
 

@@ -230,10 +230,10 @@ final class LocalServices: NodeFeature {
     /// Returns when the condition holds, or after the timeout.
     func wait(atMost timeout: Duration, until condition: @escaping Condition) async {
         let waiter = Waiter<Void>()
-        state.withLock { $0.waiters[ObjectIdentifier(waiter)] = (waiter, condition) }
+        state.withLock { $0.waiters[waiter.id] = (waiter, condition) }
         advance()
         _ = await waiter.wait(within: timeout)
-        state.withLock { $0.waiters[ObjectIdentifier(waiter)] = nil }
+        state.withLock { $0.waiters[waiter.id] = nil }
     }
 
     func awaitFirstChecks() async {
