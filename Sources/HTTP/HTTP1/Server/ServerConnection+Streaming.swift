@@ -50,6 +50,15 @@ extension ServerConnection {
     /// The next piece of the body; `nil` if none has arrived, or the driver has asked for no more.
     package mutating func nextPiece(at now: Instant) -> BodyPiece? {
         guard isPieceAwaited else { return nil }
+        // Amid a large body, all that has arrived is content, and need not be copied.
+        // A buffer that is mostly empty would hold more memory than its piece is charged.
+        if consumed == 0, input.count > input.capacity / 2,
+            input.count <= reading[0].body.contentAhead
+        {
+            reading[0].body.pass(input.count)
+            reading[0].credit -= input.count
+            return .content(Swift.exchange(&input, with: []))
+        }
         do throws(HTTPFault) {
             let bytes = input
             let rest = bytes.span.extracting(consumed..<bytes.count)

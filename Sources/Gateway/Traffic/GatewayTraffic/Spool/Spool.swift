@@ -26,7 +26,7 @@ final class Spool: Sendable {
         /// The older part of what waits.
         var blocks: Deque<Int> = []
         /// The newer part.
-        var memory: ArraySlice<UInt8> = []
+        var memory = SpoolMemory()
         /// Added bytes for which the writer has got no new room.
         var owed: Int = 0
         var wanted: Int = 0
@@ -64,7 +64,7 @@ final class Spool: Sendable {
 
     func add(_ bytes: ArraySlice<UInt8>) {
         change { state in
-            if state.memory.isEmpty { state.memory = bytes } else { state.memory += bytes }
+            state.memory.append(bytes)
             state.owed += bytes.count
         }
     }
@@ -119,8 +119,9 @@ final class Spool: Sendable {
 
     private func nextPiece(_ state: inout State) -> [UInt8]? {
         if let block = state.blocks.popFirst() { return disk.take(block) }
-        defer { state.memory = state.memory.dropFirst(SpoolDisk.blockBytes) }
-        return Array(state.memory.prefix(SpoolDisk.blockBytes))
+        let piece: ArraySlice<UInt8> = state.memory.prefix(SpoolDisk.blockBytes)[0]
+        state.memory.removeFirst(piece.count)
+        return Array(piece)
     }
 
     private func store(_ state: inout State, upTo share: Int) -> [Event] {
@@ -130,12 +131,58 @@ final class Spool: Sendable {
             let block = disk.store(state.memory.prefix(size))
         {
             state.blocks.append(block)
-            state.memory = state.memory.dropFirst(size)
+            state.memory.removeFirst(size)
         }
-        // A short rest must not hold the memory of all that came with it.
-        if state.memory.startIndex > state.memory.count { state.memory = Array(state.memory)[...] }
+        state.memory.shrink()
         let excess: Int = max(0, state.memory.count - size)
         let room: Int = exchange(&state.owed, with: excess) - excess
         return (room > 0 ? [.room(room)] : []) + (excess > 0 ? [.full] : [])
+    }
+}
+
+/// Bytes in the pieces in which they came, since joining them would copy each byte up to thrice.
+private struct SpoolMemory: Sendable {
+    /// Pieces are joined up to this size, so that a block takes few writes.
+    private static let joinedBytes: Int = SpoolDisk.blockBytes / 4
+
+    private var pieces: Deque<ArraySlice<UInt8>> = []
+    private(set) var count: Int = 0
+
+    var isEmpty: Bool { pieces.isEmpty }
+
+    mutating func append(_ bytes: ArraySlice<UInt8>) {
+        guard !bytes.isEmpty else { return }
+        count += bytes.count
+        if let last = pieces.indices.last, pieces[last].count + bytes.count <= Self.joinedBytes {
+            pieces[last] += bytes
+        } else {
+            pieces.append(bytes)
+        }
+    }
+
+    func prefix(_ limit: Int) -> [ArraySlice<UInt8>] {
+        var first: [ArraySlice<UInt8>] = []
+        var left: Int = limit
+        for piece in pieces {
+            first.append(piece.prefix(left))
+            left -= piece.count
+            if left <= 0 { break }
+        }
+        return first
+    }
+
+    mutating func removeFirst(_ bytes: Int) {
+        count -= bytes
+        var left: Int = bytes
+        while left > 0, let piece = pieces.popFirst() {
+            if piece.count > left { pieces.prepend(piece.dropFirst(left)) }
+            left -= piece.count
+        }
+    }
+
+    /// Keeps a short rest from holding the memory of all that came with it.
+    mutating func shrink() {
+        guard let rest = pieces.first, rest.startIndex > rest.count else { return }
+        pieces[0] = Array(rest)[...]
     }
 }

@@ -104,17 +104,23 @@ final class SpoolDisk: Sendable {
     }
 
     /// Stores `blockBytes`, and returns the number of the block; `nil` if there is no room.
-    func store(_ bytes: ArraySlice<UInt8>) -> Int? {
+    func store(_ pieces: [ArraySlice<UInt8>]) -> Int? {
         state.withLock { state in
             guard let block = state.free.popLast() ?? grow(&state) else { return nil }
             let file: Int32 = state.number
-            let count: Int = bytes.withUnsafeBytes {
-                pwrite(file, $0.baseAddress, $0.count, block * Self.blockBytes)
+            var offset: Int = block * Self.blockBytes
+            for piece in pieces {
+                let count: Int = piece.withUnsafeBytes {
+                    pwrite(file, $0.baseAddress, $0.count, offset)
+                }
+                guard count == piece.count else {
+                    warn("\(count < 0 ? Errno.last : Errno(code: ENOSPC))")
+                    Self.release([block], &state)
+                    return nil
+                }
+                offset += count
             }
-            if count == Self.blockBytes { return block }
-            warn("\(count < 0 ? Errno.last : Errno(code: ENOSPC))")
-            Self.release([block], &state)
-            return nil
+            return block
         }
     }
 
