@@ -174,15 +174,36 @@ extension Consumer {
         }
     }
 
-    func save(_ connection: Connection) throws(StorageFailure) {
+    func insert(_ connection: Connection) throws(StorageFailure) {
+        let sql = "INSERT OR REPLACE INTO consumer (\(Self.columns)) VALUES (?,?,?,?,?,?,?,?,?,?,?)"
+        try connection.run(sql, bind: bind)
+    }
+
+    /// Leaves the name alone, so that the commit writes no page of its index.
+    func update(_ connection: Connection) throws(StorageFailure) {
         try connection.run(
-            "INSERT OR REPLACE INTO consumer (\(Self.columns)) VALUES (?,?,?,?,?,?,?,?,?,?,?)",
-            [
-                .integer(id), .name(name), .name(topics.joined(separator: " ")), .number(next),
-                .count(leases), .count(waiting), .number(transient), .number(lost), .number(untold),
-                .time(lostAt), .integer(idleSince),
-            ]
+            """
+            UPDATE OR FAIL consumer SET topics = ?3, next = ?4, leases = ?5, waiting = ?6,
+                transient = ?7, lost = ?8, untold = ?9, lost_at = ?10, idle_since = ?11
+            WHERE id = ?1
+            """,
+            bind: bind
         )
+    }
+
+    /// Adds the values in the order of `columns`.
+    private func bind(_ row: inout StatementParameters) {
+        row.add(integer: id)
+        row.add(name: name)
+        row.add(name: topics.joined(separator: " "))
+        row.add(number: next)
+        row.add(count: leases)
+        row.add(count: waiting)
+        row.add(optional: transient.map(Int64.init(bitPattern:)))
+        row.add(number: lost)
+        row.add(number: untold)
+        row.add(optional: lostAt)
+        row.add(integer: idleSince)
     }
 }
 
@@ -209,7 +230,7 @@ extension JournalTransaction {
             consumer.waiting = try storedMessages(of: topics, from: first)
             state.backlog.reviewFrom = 0
         }
-        try consumer.save(connection)
+        try consumer.insert(connection)
         state.consumers.append(consumer)
         return state.consumers.count - 1
     }

@@ -45,6 +45,10 @@ struct StatementParameters {
     mutating func add(count: Int) { add(integer: Int64(count)) }
     mutating func add(bytes: [UInt8]) { bytes.withUnsafeBytes { add(blob: $0) } }
 
+    mutating func add(optional integer: Int64?) {
+        if let integer { add(integer: integer) } else { addNull() }
+    }
+
     mutating func add(name: String?) {
         guard var name else { return addNull() }
         name.withUTF8 { add(blob: UnsafeRawBufferPointer($0)) }

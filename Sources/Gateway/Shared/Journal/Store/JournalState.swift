@@ -129,12 +129,10 @@ extension JournalState {
     func save(_ connection: Connection, over saved: [Consumer] = []) throws(StorageFailure) {
         for (index, consumer) in consumers.enumerated()
         where index >= saved.count || saved[index] != consumer {
-            try consumer.save(connection)
+            try consumer.update(connection)
         }
         try connection.run(Self.replacement) { parameters in
-            listFields { _, _, value in
-                if let value { parameters.add(integer: value) } else { parameters.addNull() }
-            }
+            listFields { _, _, value in parameters.add(optional: value) }
         }
     }
 }
