@@ -190,7 +190,7 @@ package struct JobReplication: Sendable {
                 deadlines.append(due)
             }
         }
-        nextDeadline = deadlines.compactMap(\.self).min()
+        nextDeadline = deadlines.lazy.compactMap(\.self).min()
         return calls
     }
 

@@ -103,7 +103,7 @@ package struct Holder: Sendable {
         [
             replication.nextDeadline, workers.nextDeadline, senders.nextDeadline,
             confirmations.nextDeadline, nextTimer,
-        ].compactMap(\.self).min()
+        ].lazy.compactMap(\.self).min()
     }
 
     package func run(of member: String) -> UInt64? { members.members[member]?.run }

@@ -87,6 +87,7 @@ extension JobRecord {
     package var ids: JobSeries { job.ids }
 
     package func part(_ offsets: Range<Int>) -> JobRecord {
+        guard offsets != 0..<job.count else { return self }
         var part: JobRecord = self
         part.job.cut(to: offsets)
         return part

@@ -11,7 +11,7 @@ struct JournalFile: ~Copyable {
 
     /// The path of the database; the write-ahead log and its index lie beside it.
     let path: String
-    private let pathsWithLog: [String]
+    private let logPath: String
     private(set) var connection: Connection
     private var owedStart: JournalStart?
     private let lock: DirectoryLock
@@ -27,7 +27,7 @@ struct JournalFile: ~Copyable {
         connection = try Self.connection(to: path, limits)
         self.limits = limits
         self.path = path
-        pathsWithLog = [path, path + "-wal"]
+        logPath = path + "-wal"
         self.lock = lock
     }
 
@@ -272,7 +272,7 @@ struct JournalFile: ~Copyable {
     }
 
     /// The size of the write-ahead log in bytes.
-    var logBytes: Int { Self.size(of: path + "-wal") }
+    var logBytes: Int { Self.size(of: logPath) }
 
     /// The size of the database, with its free pages.
     var bytes: Int { Self.size(of: path) }
@@ -283,7 +283,7 @@ struct JournalFile: ~Copyable {
     }
 
     /// The files that lie at the paths of the database and its log now.
-    var place: FilePlace { FilePlace(paths: pathsWithLog) }
+    var place: FilePlace { FilePlace(paths: [path, logPath]) }
 }
 
 /// Which files lie at some paths.
