@@ -11,14 +11,15 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+from types import ModuleType
 from typing import Any, NoReturn
 
 from lab import REPOSITORY
 from lab.campaign import SEED, Campaign, exit_code
 
 # The first one is the default.
-NAMES = ["load", "kills", "deploys", "stack", "restarts", "certificates", "proxies", "sqs", "crowd",
-         "doctor", "serf", "guest", "api", "clients"]
+NAMES = ["load", "kills", "deploys", "one-host", "stack", "restarts", "certificates", "proxies",
+         "sqs", "crowd", "doctor", "serf", "guest", "api", "clients"]
 USAGE = """Usage: scripts/soak [--CAMPAIGN] [--pingd PROGRAM] [OPTION...] [--help]
 
 Builds pingd, and runs it among real programs, under load and faults. A campaign's own --help says
@@ -61,8 +62,12 @@ KINDS: dict[str, dict[str, Any]] = {
 }
 
 
+def module(name: str) -> ModuleType:
+    return importlib.import_module(name.replace("-", "_"))
+
+
 def described(name: str) -> str:
-    return inspect.getdoc(importlib.import_module(name)) or ""
+    return inspect.getdoc(module(name)) or ""
 
 
 def parse(name: str, campaign: Campaign) -> argparse.Namespace:
@@ -120,7 +125,7 @@ def run_inside(name: str, campaign: Campaign, options: argparse.Namespace) -> in
         options.seed = random.randrange(10 ** 9) if options.seed is None else options.seed
         print("seed", options.seed, flush=True)
     options.programs = options.pingd.parent
-    return exit_code(lambda: importlib.import_module(f"{name}.main").run(options))
+    return exit_code(lambda: module(f"{name}.main").run(options))
 
 
 def main() -> int:
@@ -131,7 +136,7 @@ def main() -> int:
             f"  --{name:14}{described(name).splitlines()[0]}" for name in NAMES)))
         return 0
     name = (named or NAMES)[0]
-    campaign: Campaign = importlib.import_module(name).CAMPAIGN
+    campaign: Campaign = module(name).CAMPAIGN
     options = parse(name, campaign)
     if "--inside" in words:
         return run_inside(name, campaign, options)

@@ -25,9 +25,9 @@ SQS = "127.0.0.1:9324"
 PAGE_MESSAGES = 1_000
 
 
-def blocks(heading: str) -> list[tuple[list[str], str]]:
+def blocks(heading: str, page: str = PAGE) -> list[tuple[list[str], str]]:
     """The commands of a section, each with the hosts that its first line names."""
-    section = PAGE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    section = page.split(f"\n## {heading}\n")[1].split("\n## ")[0]
     found = re.findall(r"^# on (.*?)\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
     return [(names.split(", "), script) for names, script in found]
 
