@@ -34,9 +34,8 @@ final class FrontProxy: Sendable {
 
         /// The configuration of the page.
         fileprivate func recipe() throws -> String {
-            let folder = Repository.file("docs/recipes")
-            let page = self == .nginx ? "nginx.md" : "proxies.md"
-            let text = try String(contentsOf: folder.appending(path: page), encoding: .utf8)
+            let page = "docs/recipes/proxies.md"
+            let text = try String(contentsOf: Repository.file(page), encoding: .utf8)
             let (begin, end) =
                 switch self {
                 case .nginx: ("cat >nginx.conf <<'END'\n", "\nEND\n")
