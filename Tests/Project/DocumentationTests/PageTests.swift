@@ -133,7 +133,7 @@ import Testing
             } catch { return "\(error)" }
         }
         #expect(flaw("a=1; cd docs") == nil)
-        #expect(flaw("echo $a; ls", ["1", "tutorial.md"]) == nil)
+        #expect(flaw("echo $a; ls", ["1", "guide.md"]) == nil)
         #expect(flaw("false") == "exit code 1:\n")
         #expect(flaw("echo no", ["yes"])?.hasPrefix("it does not say\nyes\nbut\nno\n") == true)
         #expect(flaw("echo yes; sleep infinity", ["yes", "^C"]) == nil)
