@@ -131,7 +131,9 @@ import Testing
         let page = try await Self.page()
         var described: [String: (type: String, unit: String, labels: Set<String>, help: String)] =
             [:]
-        for line in try Self.text("docs/operate/metrics.md").components(separatedBy: "\n") {
+        let usual = try Self.text("docs/operate/metrics.md")
+        let others = try Self.text("docs/internals/log-and-metrics.md")
+        for line in (usual + others).components(separatedBy: "\n") {
             let cells = line.split(separator: "|").map { $0.trimmingCharacters(in: [" "]) }
             guard cells.count == 5, cells[0].hasPrefix("`") else { continue }
             let name = cells[0].trimmingCharacters(in: ["`"])

@@ -6,12 +6,14 @@ import Testing
 /// Whoever reads a log at night finds its words on a page.
 @Suite(.scoped) struct LogTests {
     private static let page = "docs/operate/operations.md"
+    private static let reference = "docs/internals/log-and-metrics.md"
     private static let levels = ["notice", "warning", "error", "critical"]
 
     @Test func `the page of operations has every line above info, and no other`() throws {
         let page = try #require(SourceTree.file(Self.page), "there is no \(Self.page)")
+        let reference = try #require(SourceTree.file(Self.reference), "\(Self.reference)")
         var explained: [String: String] = [:]
-        for line in page.lines {
+        for line in page.lines + reference.lines {
             let cells = line.split(separator: "|").map { $0.trimmed }
             guard cells.count == 3, Self.levels.contains(cells[0]) else { continue }
             #expect(explained[cells[1]] == nil, "\(Self.page) explains \(cells[1]) twice")
