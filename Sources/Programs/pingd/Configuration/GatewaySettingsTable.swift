@@ -230,13 +230,13 @@ enum MessageSettings: SettingGroup {
         Setting("inbox-messages", \.inboxMessages, .number(1...1_000_000))
             .help(
                 "Messages that GET /messages keeps; the oldest are removed first, but with "
-                    + "--data-dir durable ones wait at their senders. (default: 10000, and "
-                    + "with --data-dir also those that wait for a reader)"
+                    + "--data-dir durable ones wait at their senders. Unless this is set, a node "
+                    + "with --data-dir also keeps all that wait for a reader. (default: 10000)"
             ),
         Setting("inbox-bytes", \.inboxBytes, .size(1_024...64 << 30))
             .help(
-                "Bytes of all those messages together. (default: 67108864, and with --data-dir "
-                    + "1GiB with those that wait for a reader)"
+                "Bytes of all those messages together. Unless this is set, a node with --data-dir "
+                    + "keeps up to 1GiB while messages wait for a reader. (default: 67108864)"
             ),
     ]
 
@@ -249,13 +249,13 @@ enum HistorySettings: SettingGroup {
     static let settings: [Setting] = [
         Setting("keep-dead", \.gateway.retention.dead, .time).reloadable
             .help(
-                "How long a dead member stays in the member list, unless it comes back or is "
-                    + "missed. (default: 72h)"
+                "How long a dead member stays in the member list; longer while a site, a service "
+                    + "or a group needs it. (default: 72h)"
             ),
         Setting("keep-left", \.gateway.retention.left, .time).reloadable
             .help(
-                "How long a member that left stays in the member list, unless it is missed. "
-                    + "(default: 24h)"
+                "How long a member that left stays in the member list; longer while a site, a "
+                    + "service or a group needs it. (default: 24h)"
             ),
     ]
 }
@@ -276,8 +276,8 @@ enum JournalSettings: SettingGroup {
             .time(.seconds(1) ... .seconds(365 * 86_400), "time")
         )
         .help(
-            "How long a full inbox waits for a consumer or reader that is away. Then it deletes "
-                + "their oldest messages to make room; durable ones only if you set this. "
+            "How long a full inbox waits for a consumer or reader that makes no request. Then it "
+                + "deletes their oldest messages to make room; durable ones only if you set this. "
                 + "(default: 24h)"
         ),
         Setting("delivery-attempts", \.deliveryAttempts, .number(1...1_000))

@@ -30,7 +30,7 @@ enum ObserveSettings: SettingGroup {
             .time(.seconds(1)...Duration.seconds(600))
         )
         .reloadable
-        .help("Time between two rounds of looks, each at up to 16 members. (default: 10s)"),
+        .help("Time between two rounds; each asks up to 16 members. (default: 10s)"),
         Setting("observe-heartbeat-timeout", \.observing.heartbeatTimeout, .time)
             .help("Age from which a heartbeat in a ring is too old; 0s: never. (default: 1m)"),
         Setting("observe-tls-ca", \.observing.authorities, .certificates).reloadable
