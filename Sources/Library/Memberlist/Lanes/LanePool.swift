@@ -35,7 +35,9 @@ final class LanePool {
         return settings
     }()
     /// Bytes that one read takes at most.
-    private static let bufferBytes = 256 << 10
+    ///
+    /// A body's whole window fits with its heads, because a record that a read cuts is copied.
+    private static let bufferBytes = 512 << 10
 
     unowned let node: LaneLoop
     let loop: EventLoop

@@ -10,7 +10,7 @@ import Reactor
 /// The state machine `LaneConnection` decides what to write, and what the bytes that arrive mean.
 final class LaneSocket: ReadinessHandler {
     /// Reads in one turn; what is left makes the socket ready again.
-    private static let readsPerTurn = 4
+    private static let readsPerTurn = 2
     /// Writes in one turn; what is left is written in the next.
     private static let writesPerTurn = 8
 
