@@ -13,6 +13,7 @@ TITLES: dict[str, str] = {
     "stored": "a message alone, at a journal",
     "stored-batch": "the same in batches",
     "read": "a message read in pages",
+    "read-older": "the same from the journal's file",
 }
 PAGE: int = 1000
 
@@ -35,9 +36,16 @@ def count(program: str) -> dict[str, int]:
             recipient.get("/messages?consumer=counted&start=next")
             send(16, 1)
             counts = {"stored": send(64, 1), "stored-batch": send(3, PAGE)}
-        first = recipient.get(f"/messages?after={2**62}")["next"] - 1 - 3 * PAGE
-        for after in range(first, first + 3 * PAGE, PAGE):
-            nodes.count()
-            if len(recipient.get(f"/messages?limit={PAGE}&after={after}")["messages"]) != PAGE:
-                raise RuntimeError("a page is not full")
-        return counts | {"read": nodes.count()[0] // PAGE}
+        last = recipient.get(f"/messages?after={2**62}")["next"] - 1
+
+        def read(after: int, pages: int) -> int:
+            for _ in range(pages):
+                if len(recipient.get(f"/messages?limit={PAGE}&after={after}")["messages"]) != PAGE:
+                    raise RuntimeError("a page is not full")
+            return nodes.count()[0] // (pages * PAGE)
+
+        # Only the newest page is in memory.
+        newest, older = last - PAGE, last - 2 * PAGE
+        read(newest, 1)
+        read(older, 1)
+        return counts | {"read": read(newest, 8), "read-older": read(older, 4)}

@@ -14,6 +14,9 @@ FAKETIME: str = "/usr/$LIB/faketime/libfaketimeMT.so.1"
 SLOW_CLOCK: list[str] = ["env", f"LD_PRELOAD={FAKETIME}", "FAKETIME=+0 x0.01"]
 # What it takes to slow the clock is not counted.
 WITHOUT_CLOCK: list[str] = ["--toggle-collect=clock_gettime", "--collect-atstart=yes"]
+# Callgrind counts `rep movsb`, which glibc takes for long copies, once for each byte.
+PLAIN_COPIES: str = "GLIBC_TUNABLES=" + ":".join(
+    f"glibc.cpu.x86_rep_{kind}_threshold=100000000" for kind in ("movsb", "stosb"))
 # A program starts slowly under valgrind.
 START_SECONDS: int = 180
 QUIET: list[str] = [f"--{work}-interval=0s" for work in ("probe", "gossip", "push-pull")]
@@ -29,7 +32,8 @@ def counted(dumps: Path) -> list[str]:
     The count begins with `callgrind_control --instr=on`; each thread's dump has a file.
     """
     options = ["--instr-atstart=no", "--separate-threads=yes", f"--callgrind-out-file={dumps}"]
-    return ["valgrind", "--quiet", "--tool=callgrind", "--fair-sched=yes", *options]
+    return ["env", PLAIN_COPIES, "valgrind", "--quiet", "--tool=callgrind", "--fair-sched=yes",
+            *options]
 
 
 def stripped(program: str, folder: Path) -> str:
