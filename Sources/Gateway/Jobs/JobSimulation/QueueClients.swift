@@ -43,7 +43,7 @@ struct QueueClients {
     var workers: Int = 3
     var isSending: Bool = true
 
-    private var completed: Set<Job.ID> = []
+    private(set) var completed: Set<Job.ID> = []
     private var working: [Work] = []
     private var purposes: [Requester.Ticket: Purpose] = [:]
     private var entrance: Int = 0

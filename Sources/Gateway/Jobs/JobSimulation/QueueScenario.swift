@@ -29,6 +29,8 @@ package struct QueueScenario {
     private var backups: [MemoryTable]
     /// The jobs that had one copy when a disk was lost.
     private var excused: Set<Job.ID> = []
+    /// The completed jobs that a backup has brought back with a damaged payload.
+    private var restoredDamage: Set<Job.ID> = []
     /// The jobs that were seen on two disks after a round.
     private var repaired: Set<Job.ID> = []
 
@@ -189,6 +191,11 @@ package struct QueueScenario {
         }
         replaceDisk(of: index, by: kind == 0 ? backups[index] : MemoryTable())
         if kind == 2 { cluster.kill(index) }
+        let disk: MemoryTable = cluster.nodes[index].disk
+        let restored = Set(disk.all.values.filter { $0.endedAt == nil }.flatMap(\.ids.ids))
+        restoredDamage.formUnion(
+            restored.intersection(clients.completed).filter { disk.payload($0) == nil }
+        )
     }
 
     private mutating func replaceDisk(of index: Int, by disk: MemoryTable) {
@@ -247,7 +254,7 @@ package struct QueueScenario {
         if !hasFaults, clients.duplicates > 0 {
             result.violations.append("\(clients.duplicates) jobs were repeated without a fault")
         }
-        for id in clients.lost.subtracting(excused).sorted() {
+        for id in clients.lost.subtracting(excused).subtracting(restoredDamage).sorted() {
             result.violations.append("job \(id) is lost to damage")
         }
         result.violations += cluster.clients.violations.sorted()
