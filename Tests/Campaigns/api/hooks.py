@@ -240,9 +240,15 @@ def before_call(context, case, kwargs):
     keep_lifetime_with_durable(case.body, True)
 
 
+def jobs_of_batch(body):
+    jobs = body.get("jobs")
+    return [job for job in jobs if isinstance(job, dict)] if isinstance(jobs, list) else []
+
+
 def keep_ranges_of_durations(case):
     """A pattern can say neither the range of a duration nor the order of its units."""
-    for fields in case.query or {}, case.body if isinstance(case.body, dict) else {}:
+    body = case.body if isinstance(case.body, dict) else {}
+    for fields in case.query or {}, body, *jobs_of_batch(body):
         for name in TIMES.keys() & fields.keys():
             if not DURATION.fullmatch(str(fields[name])):
                 continue
@@ -268,12 +274,15 @@ def keep_rules_of_queues(case):
         (case.query or {}).pop("after", None)
     if "cutoff" in body:
         body["cutoff"] = "2026-01-01T00:00:00Z"
-    if "attributes" in body:
-        values = body["attributes"].values()
-        body["attributes"] = {f"a{n}": value[:100] for n, value in enumerate(values)}
+    for job in body, *jobs_of_batch(body):
+        if "attributes" in job:
+            values = job["attributes"].values()
+            job["attributes"] = {f"a{n}": value[:100] for n, value in enumerate(values)}
     action = case.path.rpartition("/")[2]
     if action == "jobs" and case.method == "POST" and case.media_type == "application/json":
         keep_one_payload(body)
+    for job in jobs_of_batch(body):
+        keep_one_payload(job)
     # A job that was not begun has no pause and no error.
     if str((case.query or {}).get("begun")).lower() == "false":
         case.query.pop("delay", None)
