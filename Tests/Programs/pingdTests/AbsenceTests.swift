@@ -209,6 +209,9 @@ import Testing
         let returns = absence != .forGood
         var waiting = try clients(at: front, cookie: cookie, timeout: returns ? "60s" : "10s")
         if absence == .overlapWithSerf { waiting["a query that names the member"] = nil }
+        if absence == .crashWithoutVerdict {
+            try eventually { try front.ask("GET /members/back").body.contains(#":"suspect""#) }
+        }
         var outcomes: [String: String] = [:]
         if returns {
             outcomes["a DNS query for the member"] = try lookUpBack()

@@ -65,7 +65,7 @@ package struct Service: Sendable {
     /// The instances that the proxy can use.
     package let candidates: Candidates
     private let tcpCandidates: Candidates
-    /// The instances that are drained, or whose member has ended.
+    /// The instances that are drained, or whose member is suspect or has ended.
     fileprivate let withdrawn: [ServiceInstance]
 
     init(_ name: ServiceName, instances: [ServiceInstance]) {
@@ -73,7 +73,7 @@ package struct Service: Sendable {
         self.instances = instances
         healthy = instances.filter { $0.health == .healthy }
         withdrawn = instances.filter {
-            $0.offer.state == .draining || $0.offer.state == .healthy && !$0.member.isPresent
+            $0.offer.state == .draining || $0.offer.state == .healthy && $0.member.state != .alive
         }
         candidates = Self.candidates(among: instances, isTCP: false)
         tcpCandidates = Self.candidates(among: instances, isTCP: true)
