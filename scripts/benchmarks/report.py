@@ -88,9 +88,9 @@ def load_rows(measurement: str) -> Iterator[Row]:
               at_most=0.05)
     yield Row("1 GiB down beside 1,000 visitors who never read", measurement, "unread", "ms",
               "haproxy")
-    yield Row("the same, of its rate alone", measurement, "unread-share", "", "haproxy",
-              at_least=0.8)
-    yield Row("the next download, of its rate alone", measurement, "unread-next-share", "",
+    yield Row("the same, as a share of the rate without them", measurement, "unread-share", "",
+              "haproxy", at_least=0.8)
+    yield Row("the next download, as a share of that rate", measurement, "unread-next-share", "",
               "haproxy")
 
 
