@@ -14,7 +14,7 @@ extension LoopRemote: TaskExecutor {
 
 /// Decides by their size which tasks stay on a loop; the others would delay its visitors.
 package enum ShortWork {
-    /// Reading or writing so many bytes of JSON or of jobs takes some 100 µs.
+    /// The size from which work goes to the pool; 32 KiB of JSON or jobs take some 100 µs.
     package static let byteLimit: Int = 32 << 10
 
     /// This thread's loop, if it never blocks and the work is short; `nil` stands for the pool.

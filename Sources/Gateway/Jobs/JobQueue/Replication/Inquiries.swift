@@ -32,7 +32,7 @@ struct Inquiries: Sendable {
     private var open: [Question: Inquiry] = [:]
     private var told: [String: (settings: StoredSettings?, until: Instant)] = [:]
     private var announced: [String: (settings: StoredSettings?, until: Instant)] = [:]
-    /// The pauses of queues with jobs here, for a member that has no record and can ask nobody.
+    /// The pauses of queues with jobs here, which count while a former holder does not answer.
     private var pauses: [String: StoredSettings] = [:]
 
     var awaited: Set<String> { open.values.reduce(into: []) { $0.formUnion($1.awaited) } }

@@ -117,7 +117,7 @@ package enum Handling: Sendable {
     case now(Response)
     /// Responds with the result of an async function.
     case task(Deadline, @Sendable () async throws(Problem) -> Response)
-    /// The same for a function that works only on so many bytes, and stays on the loop for few.
+    /// Like `task`, but runs on the loop if `bytes` is below `ShortWork.byteLimit`.
     case shortTask(Deadline, bytes: Int, @Sendable () async throws(Problem) -> Response)
     /// Starts work that responds from any thread.
     ///
