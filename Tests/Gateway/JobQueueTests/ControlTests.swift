@@ -33,7 +33,7 @@ import Testing
     }
 
     /// A pause just after a join that gossip has told nobody, beside a disk that hangs or is slow.
-    @Test(arguments: [21, 63])
+    @Test(arguments: [21, 63, 6_014])
     func `a job that moves to a new holder does not outrun a pause`(seed: UInt64) {
         #expect(ControlScenario.run(seed: seed).violations == [])
     }

@@ -4,7 +4,7 @@ package import Determinism
 
 /// Tells all members of settings that a holder has stored, so that none hands out a paused job.
 ///
-/// Each member names the holders that it knows, since one may have joined a moment ago.
+/// Each member names those whom the settings concern, since one may have joined a moment ago.
 package struct SettingsNotice: QueueControl {
     private static let pause: Duration = .milliseconds(200)
 
@@ -20,7 +20,7 @@ package struct SettingsNotice: QueueControl {
         end = now + timeout
     }
 
-    /// The holders that other members know, and this node does not; and those that lag behind.
+    /// The members that others have named, and this node does not know; and those that lag behind.
     package var unreached: Set<String> { named.subtracting(asked).union(lagging) }
 
     package mutating func nextRound(among members: [String], at now: Instant) -> RoundOfCalls? {

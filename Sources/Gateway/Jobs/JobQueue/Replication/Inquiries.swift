@@ -34,6 +34,8 @@ struct Inquiries: Sendable {
     private var announced: [String: (settings: StoredSettings?, until: Instant)] = [:]
     /// The pauses of queues with jobs here, which count while a former holder does not answer.
     private var pauses: [String: StoredSettings] = [:]
+    /// Until when each member may use an answer that it has got here.
+    private var askers: [String: Instant] = [:]
 
     var awaited: Set<String> { open.values.reduce(into: []) { $0.formUnion($1.awaited) } }
 
@@ -168,6 +170,19 @@ struct Inquiries: Sendable {
             all.sorted { ($0.queue, $0.key ?? 0) < ($1.queue, $1.key ?? 0) }
                 .prefix(JobSyncCall.entryLimit)
         )
+    }
+
+    mutating func noteQuestion(of member: String, at now: Instant) {
+        if askers[member] == nil { askers = askers.filter { $1 > now } }
+        askers[member] = now + QueueBudget.step + Self.memory
+    }
+
+    /// The members that must hear of a change of settings, though gossip may not know them yet.
+    ///
+    /// They are those that workers ask, and those that may still use an answer of this member.
+    func concerned(with queue: String, among members: QueueMembers, at now: Instant) -> [String] {
+        let recent = askers.filter { $1 > now && !members.isAway($0) }.keys
+        return Set(members.servers(of: queue) + recent).sorted()
     }
 
     mutating func hear(view: UInt64, from member: String) { views[member] = view }

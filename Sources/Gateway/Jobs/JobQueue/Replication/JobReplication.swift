@@ -361,6 +361,7 @@ package struct JobReplication: Sendable {
             var known = JobSyncReply.Knowledge(settings: table.tally.settings[question.queue])
             if let key = question.key { known.jobsOfKey = try table.jobs(reusingKeyOf: key) }
             reply.knowledge.append(known)
+            inquiries.noteQuestion(of: member, at: now)
         }
         reply.peerState = peerState(towards: member, table.tally, at: now)
         return reply

@@ -223,7 +223,8 @@ package struct Holder: Sendable {
         case .learn(let settings):
             replication.inquiries.learn(settings, of: queue, at: now)
             workers.wake([queue], at: now)
-            return .outcomes(members.servers(of: queue).map { .ask($0) })
+            let others = replication.inquiries.concerned(with: queue, among: members, at: now)
+            return .outcomes(others.map { .ask($0) })
         case .confirm:
             confirmations.add(ticket, in: queue, at: now)
             return nil
