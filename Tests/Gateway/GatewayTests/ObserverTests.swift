@@ -60,7 +60,7 @@ import Wire
         #expect(before.members.map(\.name) == ["first", "second"])
         #expect(before.complete == true && !before.members.contains(where: \.isSelf))
         #expect(try await watcher.look().version == before.version)
-        let doctor: DoctorBody = try watcher.served.ask("GET /doctor").decoded()
+        let doctor: DoctorBody = try watcher.served.ask("GET /doctor?timeout=20s").decoded()
         #expect(doctor.ok && doctor.answered == 2)
         #expect(first.snapshot.members.map(\.name) == ["first", "second"])
 

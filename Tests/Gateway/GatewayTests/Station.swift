@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import GatewayAPI
 import Glibc
 import HTTPClient
 import HTTPServer
@@ -85,6 +86,13 @@ struct Station {
     func stop() async {
         await gateway.shutdown(grace: .zero)
         await node.shutdown()
+    }
+
+    /// Runs the doctor with its longest timeout, which takes hardly longer than the default.
+    ///
+    /// With the default, a member that tests its link to a dead one has half a second to spare.
+    func doctor() throws -> DoctorBody {
+        try served.ask("GET /doctor?timeout=20s&links=true").decoded()
     }
 
     /// Waits until it knows a member of that name, in that state if one is named.

@@ -40,17 +40,17 @@ import Testing
                 let status: StatusBody = try station.served.ask("GET /status").decoded()
                 #expect(status.ok && status.findings == [], "\(status.findings)")
                 #expect(status.counts == .init(alive: 3) && status.node.ready)
-                let doctor: DoctorBody = try station.served.ask("GET /doctor").decoded()
+                let doctor = try station.doctor()
                 #expect(doctor.ok && doctor.findings == [], "\(doctor.findings)")
                 #expect(doctor.asked == 3 && doctor.answered == 3 && doctor.silent == [])
-                #expect(doctor.pairsTested == 3 && doctor.pairs == 3 && doctor.links == nil)
+                #expect(doctor.pairsTested == 3 && doctor.pairs == 3)
             }
         }
     }
 
     @Test func `each link is tested with small and large packets, over UDP and TCP`() async throws {
         try await Self.withCluster(["one", "two"]) { stations in
-            let doctor: DoctorBody = try stations[0].served.ask("GET /doctor?links=true").decoded()
+            let doctor = try stations[0].doctor()
             let links = try #require(doctor.links)
             #expect(
                 links.map { "\($0.from) \($0.to) \($0.state)" } == ["one two ok", "two one ok"]
@@ -101,9 +101,9 @@ import Testing
             #expect(!status.ok && status.findings.map(\.member) == ["three"])
             #expect(status.findings.map(\.code) == ["process-ended"], "\(status.findings)")
             #expect(status.findings[0].severity == "error" && status.findings[0].since != nil)
-            let doctor: DoctorBody = try stations[0].served.ask("GET /doctor").decoded()
+            let doctor = try stations[0].doctor()
             #expect(doctor.findings.map(\.code) == ["process-ended"], "\(doctor.findings)")
-            #expect(doctor.answered == 2 && doctor.silent == [])
+            #expect(doctor.answered == 2 && doctor.silent == [], "\(doctor.silent)")
         }
     }
 
@@ -163,7 +163,7 @@ import Testing
             return CallHandle { _ in }
         }
         let body: DoctorBody = try answer.decoded()
-        #expect(body.ok && body.asked == 1 && body.silent == [])
+        #expect(body.ok && body.asked == 1 && body.silent == [] && body.links == nil)
     }
 
     @Test(arguments: ["timeout=x", "timeout=0ms", "timeout=2h", "colour=red", "links=1"])

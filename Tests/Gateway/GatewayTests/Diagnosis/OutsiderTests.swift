@@ -67,7 +67,7 @@ import Wire
             ($0.keys, $0.join) = (otherKeys, [seed.node.boundAddress])
         }
         try await eventually { () async in await seed.node.report()?.mismatchedHosts.count == 1 }
-        let doctor: DoctorBody = try asker.served.ask("GET /doctor").decoded()
+        let doctor = try asker.doctor()
         #expect(!doctor.ok && doctor.unchecked?.contains { $0.contains("leaver left") } == true)
     }
 

@@ -93,7 +93,7 @@ import Testing
             cluster.holders.first { $0.node.snapshot.localName == queue.holders.last }
         )
         try eventually("the doctor's finding") {
-            let doctor: DoctorBody = try second.served.ask("GET /doctor").decoded()
+            let doctor = try second.doctor()
             return Self.problems(doctor.findings) == ["queue-without-worker orders"]
         }
         try eventually("one job in the sum of all nodes") {
