@@ -3,6 +3,7 @@
 import Findings
 import GatewayAPI
 import LinkDiagnosis
+import Messaging
 import TestSupport
 import Testing
 
@@ -156,6 +157,18 @@ import Testing
         #expect(judge(.unreachable, .unreachable) == ["unreachable b"])
         #expect(judge(.unreachable, .detour("c"), .dead) == ["unreachable b"])
         #expect(judge(.lossyLink, .detour("c"), tested: true) == ["lossy-link b", "detour a"])
+    }
+
+    @Test func `a member that stops is not said to lack a route`() {
+        var (facts, member) = (
+            ClusterFacts(from: .inside), MemberFacts("b", at: "10.0.0.1:1", .alive, since: 0)
+        )
+        facts.routes = .known(RouteFacts(of: "a", ["b": .unreachable], linksAreTested: false))
+        facts.members = .known([member])
+        #expect(found(facts) == ["no-route a"])
+        member.tags.ending = .stop
+        facts.members = .known([member])
+        #expect(!found(facts).contains("no-route a"))
     }
 
     @Test func `six consumers of one member are not six members`() {

@@ -148,8 +148,8 @@ package struct Assessment: Sendable {
     /// Applies the rules that need the list of members.
     private mutating func judge(_ members: MemberIndex, in facts: ClusterFacts) {
         if let routes = value(of: facts.routes) {
-            let alive = Set<String>(routes.routes.keys.filter(members.isAlive))
-            let rules = RouteRules(facts: routes, alive: alive)
+            let serving = Set<String>(routes.routes.keys.filter(members.isServing))
+            let rules = RouteRules(facts: routes, serving: serving)
             findings.removeAll(where: rules.isRefuted)
             findings += rules.findings(beside: findings)
         }

@@ -30,15 +30,15 @@ struct RouteRules: Sendable {
     private static let shownDetours: Int = 8
 
     let facts: RouteFacts
-    /// The members of `facts.routes` that are alive.
-    let alive: Set<String>
+    /// The members of `facts.routes` that are alive, and have announced no stop.
+    let serving: Set<String>
 
     /// Whether a lane's route shows that a finding about a living member blames the wrong thing.
     ///
     /// Messages without a route do not wait for a disk, and a machine behind a detour is not off.
     func isRefuted(_ finding: FindingBody) -> Bool {
         guard !facts.linksAreTested, let name = finding.member, finding.members == nil,
-            let route = facts.routes[name], alive.contains(name)
+            let route = facts.routes[name], serving.contains(name)
         else { return false }
         return [.lossyLink, route == .unreachable ? .messagesStuck : .unreachable].contains(
             finding.kind
@@ -53,7 +53,7 @@ struct RouteRules: Sendable {
         var detours: [(to: String, relay: String)] = []
         var unreachable: [String] = []
         for (name, route) in facts.routes.sorted(by: { $0.key < $1.key })
-        where alive.contains(name) {
+        where serving.contains(name) {
             switch route {
             case .detour(let relay): detours.append((name, relay))
             case .unreachable: if !coversAll, !named.contains(name) { unreachable.append(name) }
