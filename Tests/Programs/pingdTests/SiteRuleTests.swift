@@ -340,7 +340,7 @@ import Testing
         (#"a.test: {header: {"X-A:": 1}}"#, "not a header"),
         (#"a.test: {header: "X-A: 1 compress=true"}"#, "compress would be a part of"),
         ("a.test:\n    header:\n    - X-A: b\n    - Date: 1", "FILE:7: site: the header Date"),
-        ("a.test: {allow: []}", "allow is empty"),
+        ("a.test: {allow: []}", "allow is empty"), ("a.test: {max-body: 0}", "leave the key out"),
         ("a.test: {password-file: }", "is empty"), ("a.test: {allow: office}", "not a network"),
         ("a.test: {max-body: 1M}", "4KiB"), ("a.test: {timeout: 48h}", "out of range"),
         ("https://a.test: {buffer: no}", "without http://"), ("a.test: 5", "lines like"),

@@ -107,6 +107,8 @@ enum SiteRuleText {
             throw SettingError("\(key) is empty", nextStep: "give a value or leave it out")
         }
         switch key {
+        case "max-body" where value == "0":
+            throw SettingError("max-body is 0", nextStep: "for no limit, leave the key out")
         case "max-body":
             rule.maxBody = try SettingKind<Int>.size(1...Int.max).read([value], configuration)
         case "timeout":
