@@ -359,6 +359,11 @@ import Testing
         ("a.test/y: {redirect: //evil.test}", "neither a path nor a URL"),
         ("a.test/y: {redirect: /y/z}", "FILE:4: site: a.test/y is redirected in a circle"),
         ("a.test/y: {redirect: /z}\n  a.test/z: {redirect: \"https://A.test/y\"}", "in a circle"),
+        ("a.test/y: {redirect: /z$request_uri}", "FILE:4: site: $request_uri is a placeholder"),
+        ("a.test/y: {redirect: \"/z{uri}\"}", "{uri} is a placeholder"),
+        ("a.test: {request-header: {Host: $host}}", "$host is a placeholder"),
+        ("a.test: {request-header: {X-A: \"{http.request.host}\"}}", "is a placeholder"),
+        ("a.test: {request-header: {X-A: \"Bearer ${TOKEN}\"}}", "{TOKEN} is a placeholder"),
         ("a.test/y: {respond: 302}", "use redirect"),
         ("a.test/y: {redirect: \"http://a.test:80/z/../y\"}", "in a circle"),
         ("a.test/y: {request-header: {A=secret: x}}", #""A..." is not a header"#),
@@ -383,7 +388,8 @@ import Testing
         "a.test/x: {strip-prefix: true}\n  a.test: {auth: l/v}",
         "b.test/metrics: {respond: 404}\n  \"*/metrics\": {respond: 404}",
         "\"*\": {allow: 10.0.0.0/8}", "a.test: {redirect: /x/}",
-        "a.test: {redirect: /y/}\n  a.test/y: {redirect: off}",
+        "a.test: {redirect: /y/}\n  a.test/y: {redirect: off}", "a.test/y: {redirect: /$metadata}",
+        #"a.test: {request-header: {X-A: '{"a":1} $2y$10$hostile {0a1b-2c}'}}"#,
     ])
     func `the remedies are accepted`(rule: String) throws {
         #expect(try Settings.refusal(file: Self.file(rule)) == nil)

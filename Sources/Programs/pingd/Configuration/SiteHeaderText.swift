@@ -27,6 +27,7 @@ enum SiteHeaderText {
         let name = String(text.prefix { $0.isLetter || $0.isNumber || "-_".contains($0) })
         let header: SiteRule.Header = try header(text, shownAs: name == text ? name : name + "...")
         try checkSettable(header.name)
+        try Placeholders.refuse(in: header.value)
         let host: String? = Publication.host(HostPort(authority: header.value).host)
         if header.name.lowercased() == "host",
             host?.hasPrefix("*") != false || header.value.contains(where: { " /".contains($0) })

@@ -164,6 +164,7 @@ enum SiteRuleText {
 
     private static func answer(_ key: String, _ text: String) throws(SettingError) -> SiteAnswer {
         guard key == "respond" else {
+            try Placeholders.refuse(in: text)
             if let redirect = SiteAnswer(redirectTo: text) { return redirect }
             throw SettingError(
                 "\(text.quoted) is neither a path nor a URL",
