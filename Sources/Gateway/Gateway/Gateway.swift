@@ -181,6 +181,8 @@ package final class Gateway: Sendable {
         for listener in listeners { listener.update(settings, core.node?.traffic) }
     }
 
+    package func note(needsRestart: Bool) { core.node?.note(needsRestart: needsRestart) }
+
     /// `lacksGuard` says whether a refused file has a new guard of a site; `nil` for no news.
     package func note(isReloaded: Bool, lacksGuard: Bool? = nil) {
         core.node?.note(isReloaded: isReloaded, lacksGuard: lacksGuard)

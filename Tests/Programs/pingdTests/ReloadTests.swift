@@ -44,6 +44,7 @@ import Testing
                 + "needs-restart=http-threads,http-max-connections-per-address\n"
         )
         #expect(try node.ask("/meta").contains(#""zone":"b""#))
+        try eventually { try node.ask("/status").contains(#""restart-needed","severity":"note""#) }
         #expect(try node.ask("/send", ["--data", "{}"]).hasSuffix(" 403"))
         #expect(try node.ask("/members", ["--header", "Host: node.test"]).hasSuffix(" 200"))
         _ = try node.reload(
@@ -53,6 +54,7 @@ import Testing
         let large = String(repeating: "x", count: 2_000)
         #expect(try node.ask("/send", ["--data", large]).hasSuffix(" 413"))
         #expect(try node.ask("/members", ["--header", "Host: node.test"]).hasSuffix(" 421"))
+        try eventually { try !node.ask("/status").contains("restart-needed") }
     }
 
     @Test func `a file that is wrong changes nothing, and the line is said`() throws {

@@ -162,6 +162,8 @@ final class NodeFeatures: Sendable {
 
     func membersChanged() { for feature in all { feature.membersChanged() } }
 
+    func note(needsRestart: Bool) { reloads.note(needsRestart: needsRestart) }
+
     func note(isReloaded: Bool, lacksGuard: Bool?) {
         if let lacksGuard { reloads.note(lacksGuard: lacksGuard) }
         reloads.note(isReloaded: isReloaded)

@@ -80,6 +80,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case journalOfOtherMember = "journal-of-other-member"
     case journalRestored = "journal-restored"
     case reloadFailed = "reload-failed"
+    case restartNeeded = "restart-needed"
     case accessLogFailing = "access-log-failing"
     case bufferHangs = "buffer-hangs"
     case gatewayRefused = "gateway-refused"
@@ -276,6 +277,7 @@ extension FindingCode {
         case .nameDelaysAlerts: Row(.warning)
         case .journalFailing: Row(.error)
         case .journalOfOtherMember, .journalRestored: Row(.warning)
+        case .restartNeeded: Row(.note)
         case .reloadFailed, .accessLogFailing, .bufferHangs, .gatewayRefused: Row(.warning)
         case .consumerBehind, .consumerStuck: Row(.warning)
         case .messagesLost: Row(.error)

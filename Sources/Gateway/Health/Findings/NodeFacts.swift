@@ -60,6 +60,8 @@ package struct NodeFacts: Sendable {
     package var hasReloadFailed: Bool = false
     /// Whether the settings that were not loaded have a guard of a site that is not in force.
     package var lacksGuard: Bool = false
+    /// Whether the last reload has read settings that only a restart applies.
+    package var needsRestart: Bool = false
     /// Whether the disk for the bodies of slow visitors hangs.
     package var isBufferHanging: Bool = false
     /// The gateways that publish a service of this node, and that its rules refuse; by service.

@@ -15,7 +15,7 @@ enum NodeRules {
             JoinRules.findings(node), address(node), ownState(node), packets(node),
             descriptors(node),
             certificate(node), messages(node), notificationOrder(node), reload(node),
-            accessLog(node), buffer(node), refusedGateways(node),
+            restart(node), accessLog(node), buffer(node), refusedGateways(node),
             node.apiFailures.map { [$0.finding(at: node.name)] } ?? [],
             node.refusedTokens.map { $0.finding(at: node.name) },
             QueueRules.unannounced(node), QueueRules.ofDisk(node), CertificateRules(node).all,
@@ -78,6 +78,19 @@ enum NodeRules {
                 advice:
                     "On \(node.name), correct the setting or file that its log names, and reload "
                     + "it again."
+            )
+        ]
+    }
+
+    private static func restart(_ node: NodeFacts) -> [FindingBody] {
+        guard node.needsRestart else { return [] }
+        return [
+            FindingBody(
+                .restartNeeded,
+                of: node.name,
+                "\(node.name) has changed settings that are not in force until it restarts.",
+                advice:
+                    "Restart pingd on \(node.name). Its log line \"reloaded\" names the settings."
             )
         ]
     }

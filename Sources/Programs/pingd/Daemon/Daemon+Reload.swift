@@ -80,6 +80,9 @@ extension Daemon {
         if !hasServices { refused.insert(.services) }
         let applied = next.reloadableChanges(from: current, except: refused)
         for setting in applied { setting.copy(next, &current) }
+        // A setting that the node has refused is a failure, which a restart does not mend.
+        let refusals: Int = next.reloadableChanges(from: current, except: []).count
+        gateway.note(needsRestart: next.differences(from: current).count > refusals)
         logReload(of: applied, wanted: next, current: current, gateway)
         return reportCertificates(of: next) && keys.isAdopted != false && hasTags != false
             && hasServices

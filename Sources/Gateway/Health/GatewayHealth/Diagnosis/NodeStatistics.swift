@@ -45,6 +45,7 @@ extension NodeFacts {
         waitingMessages = gauges[.messagesWaiting]
         hasReloadFailed = gauges[.reloadFailed] > 0
         lacksGuard = gauges[.guardRefused] > 0
+        needsRestart = gauges[.restartNeeded] > 0
         storage = journal?.facts
         storage?.isFull = gauges[.inboxFull] > 0
         storage?.isOutdated = gauges[.journalOutdated] > 0

@@ -20,10 +20,18 @@ package final class ReloadResult: Sendable {
         ) {
             $0.lacksGuard.load(ordering: .relaxed) ? 1 : 0
         },
+        .gauge(
+            "reload_needs_restart",
+            "1 if a changed setting is not in force until a restart.",
+            named: .restartNeeded
+        ) {
+            $0.needsRestart.load(ordering: .relaxed) ? 1 : 0
+        },
     ]
 
     private let hasFailed = Atomic<Bool>(false)
     private let lacksGuard = Atomic<Bool>(false)
+    private let needsRestart = Atomic<Bool>(false)
 
     package init() {}
 
@@ -31,10 +39,15 @@ package final class ReloadResult: Sendable {
 
     package func note(lacksGuard: Bool) { self.lacksGuard.store(lacksGuard, ordering: .relaxed) }
 
+    package func note(needsRestart: Bool) {
+        self.needsRestart.store(needsRestart, ordering: .relaxed)
+    }
+
     package var readings: Readings { Readings(Self.metrics, of: self) }
 }
 
 extension CountName {
     static let reloadFailed: Self = "reload-failed"
     static let guardRefused: Self = "reload-refused-guard"
+    static let restartNeeded: Self = "reload-needs-restart"
 }
