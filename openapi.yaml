@@ -4192,7 +4192,7 @@ paths:
         Prometheus's text format, version 0.0.4, whatever `Accept` says. The values are current for
         each response. If the node's own thread does not answer within two seconds, or has stopped,
         `pingd_node_responding` is 0 and the node's metrics are missing. `docs/operate/metrics.md`
-        describes every metric, and `scripts/packaging` has alerts and a Grafana dashboard.
+        describes the main metrics, and `scripts/packaging` has alerts and a Grafana dashboard.
       tags: [node]
       responses:
         '200':

@@ -31,7 +31,8 @@ extension ServiceCatalog {
 
 extension ExpositionWriter {
     mutating func write(_ expectations: [ServiceExpectation]) {
-        let missing = "1 if a site, a forward or a crash makes this node miss an instance."
+        let missing =
+            "1 if a service has no instance, after a crash or though a site or forward needs one."
         begin(.gauge("pingd_service_missing", missing))
         for expected in expectations {
             sample(UInt64(expected.isMissing ? 1 : 0), LabelText([("service", expected.service)]))

@@ -59,7 +59,7 @@ struct VerdictMetrics {
     }
 
     private func writeCounts(of problems: [FindingBody], to writer: inout ExpositionWriter) {
-        let help = "Errors and warnings of this node's latest examination, as in status --local."
+        let help = "Errors and warnings that this node has now, as in status --local."
         writer.begin(.gauge("pingd_findings", help))
         // An observer counts its findings in `pingd_observer_findings`.
         let kinds = Dictionary(grouping: name.isEmpty ? [] : problems) { [$0.code, $0.severity] }
