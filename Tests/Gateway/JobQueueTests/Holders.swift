@@ -76,6 +76,8 @@ final class Holders {
         return running
     }
 
+    func showMembers(to name: String) { holders[name]?.setMembers(members, at: now) }
+
     @discardableResult
     func step(_ name: String, _ input: Holder.Input?) -> JobSyncReply? {
         var room = rooms[name] ?? .max

@@ -127,6 +127,42 @@ import Testing
         #expect(cluster.ask(.settings(nil), at: 2) == .settings(nil, copies: 0))
     }
 
+    @Test(arguments: [true, false])
+    func `a holder that returns learns of the ends that a leaver has handed over`(isTold: Bool) {
+        let cluster = Holders(4)
+        let (first, second) = (cluster.ranked[0], cluster.ranked[1])
+        let jobs = cluster.jobs(3)
+        cluster.add(jobs)
+        cluster.kill(first)
+        _ = cluster.ask(.cancel(jobs.map(\.id)), at: 1)
+        cluster.members[second]?.holderState = .draining
+        // The others have not heard of the drain when they get the tombstones.
+        cluster.showMembers(to: second)
+        cluster.step(second, nil)
+        cluster.kill(second)
+        cluster.pass(.seconds(30))
+        cluster.start(first, disk: cluster.tables[first] ?? MemoryTable())
+        cluster.showMembers()
+        if isTold {
+            cluster.pass(.seconds(1))
+            #expect(cluster.disks(with: jobs[0]) == [])
+        }
+        let (ticket, later) = (cluster.wait(limit: 9), cluster.jobs(1))
+        cluster.add(later)
+        cluster.pass(.milliseconds(100))
+        #expect(cluster.leased(ticket)?.map(\.job) == [later[0].id])
+    }
+
+    @Test func `a drain does not wait for the restart of the other holder`() {
+        let cluster = Holders(4)
+        let jobs = cluster.jobs(1)
+        cluster.add(jobs)
+        cluster.kill(cluster.ranked[0])
+        cluster.members[cluster.ranked[1]]?.holderState = .draining
+        cluster.pass(.seconds(1))
+        #expect(cluster.disks(with: jobs[0]) == [2, 3])
+    }
+
     @Test func `a drained disk does not count on another drained one`() {
         let cluster = Holders(2)
         cluster.add(cluster.jobs(3))

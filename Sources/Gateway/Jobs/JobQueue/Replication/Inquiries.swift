@@ -123,7 +123,7 @@ struct Inquiries: Sendable {
                 return nil
             }
             if told.count >= Self.limit { told = [:] }
-            let isDraining: Bool = members.members[replica.name]?.holderState == .draining
+            let isDraining: Bool = members.isDraining(replica.name)
             let memory: Duration = isDraining ? Self.drainingMemory : Self.memory
             told[question.queue] = (inquiry.known.settings, now + memory)
             return inquiry.known

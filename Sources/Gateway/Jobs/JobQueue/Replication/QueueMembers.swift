@@ -81,6 +81,8 @@ package struct QueueMembers: Sendable {
         members.filter { $0.value.holderState == .draining }.keys.sorted()
     }
 
+    func isDraining(_ name: String) -> Bool { members[name]?.holderState == .draining }
+
     /// The best member beside `name` that can be expected to store a job of the queue now.
     func partner(of name: String, in queue: String) -> String? {
         func isFit(_ member: String) -> Bool { member != name && takesJobs(member) }

@@ -164,8 +164,8 @@ struct Replica: Sendable {
             }
             replace(&record, by: job, at: now)
             // Otherwise members whose tombstones are gone would pass one around for ever.
-            if known == nil, record.endedAt != nil, !isHandedOver(job, by: member) {
-                record.copies = []
+            if known == nil, record.endedAt != nil {
+                record.copies.removeAll { !isHandedOver(job, for: $0.member, by: member) }
             }
         }
         let isNewer = record.job.supersedes(job)
@@ -184,10 +184,12 @@ struct Replica: Sendable {
         return record.needsRepair ? .lacking(job.count) : .stored(job.count)
     }
 
-    /// Whether a member that drains wants this one to tell the other replicas of a job's end.
-    private func isHandedOver(_ job: Job, by member: String) -> Bool {
-        job.phase == .done && members.members[member]?.holderState == .draining
-            && members.holding.contains(name)
+    /// Whether a member that drains wants this one to tell a replica of a job's end.
+    ///
+    /// Gossip may bring the drain only after the call, so that goes for every absent replica.
+    private func isHandedOver(_ job: Job, for replica: String, by member: String) -> Bool {
+        job.phase == .done && members.holding.contains(name)
+            && (members.isDraining(member) || !members.answers(replica))
     }
 
     // MARK: Being the primary
@@ -263,8 +265,7 @@ struct Replica: Sendable {
             !record.job.replicas.contains($0)
         }
         if !missing.isEmpty, !waits {
-            change(&record, at: now) { $0.keep(at: Set($0.replicas + missing)) }
-            for member in missing where !record.job.isLost { record[member]?.state = .lacking }
+            add(missing, to: &record, at: now)
         } else if server != name {
             // A holder that does not answer would leave the job without a primary.
             guard isCurrent(server), members.answers(server) else { return }
@@ -274,6 +275,34 @@ struct Replica: Sendable {
         {
             change(&record, at: now) { $0.keep(at: Set(holders)) }
         }
+    }
+
+    /// Has the present holders answer for a job whose other replicas are absent since the start.
+    ///
+    /// A replica that has left for good may have told them that the job is done.
+    func consultHolders(about record: inout JobRecord, at now: Instant) {
+        guard formerEpoch(of: record) != nil else { return }
+        let holders: [String] = members.holders(of: record.job.queue)
+            .filter { $0 != name && members.answers($0) }
+        if !holders.isEmpty, claim(&record, at: now) { add(holders, to: &record, at: now) }
+    }
+
+    /// Makes members replicas; they must answer first if no other replica has in this epoch.
+    private func add(_ new: [String], to record: inout JobRecord, at now: Instant) {
+        let former: UInt64? = formerEpoch(of: record)
+        change(&record, at: now) { $0.keep(at: Set($0.replicas + new)) }
+        for member in new {
+            if !record.job.isLost { record[member]?.state = .lacking }
+            if let former { record[member]?.ownRun = former }
+        }
+    }
+
+    /// When a replica was last heard, if none was in this epoch and none can be.
+    private func formerEpoch(of record: JobRecord) -> UInt64? {
+        let isUnheard: Bool = record.copies.allSatisfy {
+            $0.ownRun != epoch && !members.answers($0.member)
+        }
+        return isUnheard ? record.copies.first?.ownRun : nil
     }
 
     /// Makes a dead letter of a damaged job that no other replica has either.
@@ -312,16 +341,16 @@ struct Replica: Sendable {
 
     /// Whether a replica would run a finished job on its return, if this disk were gone by then.
     private func isOwedByDrainedDisk(_ record: JobRecord) -> Bool {
-        record.job.phase == .done && members.members[name]?.holderState == .draining
+        record.job.phase == .done && members.isDraining(name)
             && record.copies.contains { $0.state != .current && !members.answers($0.member) }
     }
 
-    /// Whether a replica that has the job may be back soon, and workers do not need it.
+    /// Whether a replica that has the job may be back soon, and no worker or drain waits for it.
     private func awaitsRestart(_ record: JobRecord, server: String, at now: Instant) -> Bool {
         record.job.replicas.contains(server)
             && record.job.replicas.contains {
                 members.mayBeRestarting($0, at: now) && record[$0]?.state != .lacking
-            }
+            } && !record.job.replicas.contains(where: members.isDraining)
     }
 
     private func isMissing(_ copy: JobRecord.Copy, at now: Instant) -> Bool {

@@ -133,6 +133,7 @@ package struct JobRequests: Sendable {
                 continue
             }
             var record: JobRecord = former.prefix(limit - leased.count)
+            replica.consultHolders(about: &record, at: now)
             if !replica.mayHandOut(record, at: now) || !replica.claim(&record, at: now) {
                 // The sweep after a start may be far from this job, whose turn has come.
                 replica.doubtCopies(of: &record)
