@@ -210,7 +210,13 @@ import Testing
         if way.version == "--http1.1" {
             options += ["-H", "Connection: Upgrade", "-H", "Upgrade: forged"]
         }
-        let asked = try visit(way, "a.test/admin/x?y", with: options + ["-d", "forged"])
+        let asked = try visit(
+            way,
+            "a.test/admin/x?y",
+            "X-Debug: 1",
+            with: options + ["-d", "forged"]
+        )
+        #expect(asked.body.contains("\nx-debug: 1\n"), "request-header is for the application")
         #expect(asked.status == 401 && asked.body.hasPrefix("get /verify http/1.1\n"))
         for line in [
             "method: post", "uri: /admin/x?y", "host: a.test", "proto: https", "for: 127.0.0.1",

@@ -36,6 +36,8 @@ final class SiteView: Sendable {
     private let ownFields: HeaderFields
     /// The names that a visitor may not send, in the form of `HeaderFields.canonical`.
     let withheld: Set<[UInt8]>
+    /// Those of them that a login server sets, and so does not get either.
+    private let identities: Set<[UInt8]>
     /// What a login server has said of one request's visitor.
     private let granted: HeaderFields?
     /// The cookies that a login server has renewed for one request.
@@ -64,14 +66,17 @@ final class SiteView: Sendable {
         }
         if let prefix = policy.strippedPrefix { own.append(.pingdPrefix, prefix) }
         ownFields = own
-        withheld = Set((identities + policy.requestHeaders.map(\.name)).map(HeaderFields.canonical))
+        self.identities = Set(identities.map(HeaderFields.canonical))
+        withheld = self.identities.union(
+            policy.requestHeaders.map { HeaderFields.canonical($0.name) }
+        )
         (granted, renewedCookies) = (nil, nil)
     }
 
     /// The view for one request, after a login server has admitted it with these fields.
     init(_ view: SiteView, admittedWith granted: HeaderFields) {
         (policy, isSecure, proxies, pages) = (view.policy, view.isSecure, view.proxies, view.pages)
-        (hostPasswords, cookie) = (view.hostPasswords, view.cookie)
+        (hostPasswords, cookie, identities) = (view.hostPasswords, view.cookie, view.identities)
         (isStickyByAddress, ownFields, withheld) = (
             view.isStickyByAddress, view.ownFields, view.withheld
         )
@@ -166,7 +171,7 @@ final class SiteView: Sendable {
             SiteTable.host(of: authority)
             + (HostPort(authority: authority).port.map { ":" + $0 } ?? "")
         head.changeFields { fields in
-            fields.remove(spellingsOf: site.withheld.union(Self.notAsked))
+            fields.remove(spellingsOf: site.identities.union(Self.notAsked))
             if site.policy.passwords != nil || site.hasPasswordOfHost(request.fields) {
                 fields.remove(.authorization)
             }
