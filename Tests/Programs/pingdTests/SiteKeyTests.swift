@@ -41,6 +41,8 @@ import Testing
           a.test/.well-known/carddav: {redirect: /dav/}
           a.test/away: {redirect: "https://c.test"}
           a.test/metrics: {respond: 404}
+          a.test/metrics/x: {redirect: off}
+          a.test/metrics/open: {respond: off}
           fixed.test: {respond: 204}
 
         """
@@ -273,6 +275,7 @@ import Testing
             #expect(seen.status == 301 && seen.head.contains("\nlocation: \(location)\n"))
         }
         #expect(try visit(way, "a.test/away", with: ["-d", "x"]).status == 308)
+        #expect(try visit(way, "a.test/metrics/open").status == 200)
         #expect(
             try visit(way, "a.test/metrics/x").status == 404
                 && visit(way, "fixed.test/x").status == 204

@@ -133,6 +133,7 @@ enum SiteRuleText {
                 )
             }
             rule.answer = .some(value == "off" ? nil : try answer(key, value))
+            rule.isRedirect = key == "redirect"
         case "password-file" where value == "off": rule.passwords = .some(nil)
         case "password-file":
             if files[value] == nil { files[value] = try passwords(at: value) }

@@ -55,6 +55,8 @@ package struct SiteRule: Equatable, Sendable {
     package var login: LoginServer??
     package var loginHeaders: [String]?
     package var answer: SiteAnswer??
+    /// Whether `answer` was given by the key `redirect`, whose "off" ends no `respond`.
+    package var isRedirect: Bool = false
 
     package init() {}
 }
@@ -118,7 +120,7 @@ final class SitePolicy: Sendable {
         self.strippedPrefix = strippedPrefix
         login = rules.compactMap(\.login).last ?? nil
         loginHeaders = rules.compactMap(\.loginHeaders).last ?? []
-        answer = rules.compactMap(\.answer).last ?? nil
+        answer = Self.answer(of: rules)
         // Such a host, or a path that is hidden, may lead to an application that has a guard.
         sparesChallenges = !ofAnyHost && answer?.isRefusal != true
         requestHeaders = Dictionary(
@@ -139,6 +141,16 @@ final class SitePolicy: Sendable {
         inClearText =
             hasHSTS
             ? SitePolicy(rules + [removal], stripping: strippedPrefix, ofAnyHost: ofAnyHost) : nil
+    }
+
+    /// The last answer that no later rule has turned off by the same key.
+    private static func answer(of rules: [SiteRule]) -> SiteAnswer? {
+        var inForce: [SiteRule] = []
+        for rule in rules where rule.answer != nil {
+            inForce.removeAll { $0.isRedirect == rule.isRedirect }
+            inForce.append(rule)
+        }
+        return inForce.compactMap { $0.answer ?? nil }.last
     }
 
     func over(isSecure: Bool) -> SitePolicy { isSecure ? self : inClearText ?? self }
