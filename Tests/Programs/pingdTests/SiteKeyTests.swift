@@ -257,6 +257,19 @@ import Testing
         }
     }
 
+    @Test(arguments: ["huge": "at most 1 MiB", "ann": "proxy-path"])
+    func `a login that always fails is a finding`(session: String, reason: String) throws {
+        let file = try TemporaryFile(Self.rules + (session == "ann" ? "proxy-path: [/app]" : ""))
+        let node = try start(file)
+        try eventually {
+            #expect(
+                try visit(Way.all[0], "a.test/admin", "Cookie: session=\(session)").status == 503
+            )
+            let status = try node.ask("GET /status").body
+            return status.contains("to the service login fail") && status.contains(reason)
+        }
+    }
+
     @Test(.whenAsked, arguments: [false, true]) func `a login server that hangs gives 503`(
         isFar: Bool
     ) throws {

@@ -198,7 +198,9 @@ struct Ingress: ~Copyable {
         }
         outcome.noteLastAttempt(problem, failure.kind)
         endAttempt(after: outcome.isClientsFault ? .final : failure.kind)
-        if failure.isClientsFault, setbacks.doubt == nil { outcome.isClientsFault = true }
+        if failure.isClientsFault, setbacks.doubt == nil, !outcome.isLoginQuestion {
+            outcome.isClientsFault = true
+        }
         return giveUp(problem)
     }
 
@@ -308,6 +310,7 @@ struct Ingress: ~Copyable {
     mutating func finish(bytesOut: Int) {
         endAttempt()
         outcome.bytesOut = bytesOut
+        if outcome.isLoginQuestion { outcome.blameLoginServer() }
         proxy.monitor.note(outcome, of: .request(request, at: site))
     }
 }

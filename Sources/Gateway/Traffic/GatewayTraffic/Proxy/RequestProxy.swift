@@ -115,7 +115,7 @@ final class RequestProxy: Sendable {
         -> any ClientListener
     {
         var outcome = RequestOutcome(service: route.series)
-        outcome.isLogged = false
+        outcome.isLoginQuestion = true
         let ingress = Ingress(
             request,
             as: head,

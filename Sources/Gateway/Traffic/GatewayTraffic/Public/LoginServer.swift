@@ -38,8 +38,14 @@ final class LoginQuestion: Client {
 
         static let overdue = unknown("The login server has not answered in time.")
         fileprivate static let tooLarge = unknown("The login server has sent more than 1 MiB.")
+        fileprivate static let failed = unknown(
+            "The request to the login server has failed; pingctl status says why."
+        )
         fileprivate static let broken = unknown("The login server has given no whole response.")
     }
+
+    static let limits: String =
+        "A login server must respond within 10 s, or a shorter proxy-timeout, with at most 1 MiB."
 
     private static let timeout: Duration = .seconds(10)
     /// Bytes of a login page.
@@ -121,7 +127,7 @@ final class LoginQuestion: Client {
     func end(trailers: HeaderFields) { conclude(verdict) }
     /// An error of this node.
     func respond(_ response: Response) {
-        conclude(response.status.code == 504 ? .overdue : .broken)
+        conclude(response.status.code == 504 ? .overdue : .failed)
     }
     func fail() { conclude(.broken) }
     /// The question offers no upgrade, so the exchange accepts none.

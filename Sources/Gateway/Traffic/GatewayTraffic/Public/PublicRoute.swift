@@ -297,7 +297,7 @@ final class PublicRoute: Sendable {
                         request,
                         view,
                         view.unavailable(for: request),
-                        error: "auth-failed",
+                        error: RequestOutcome.loginFailed,
                         because: reason,
                         since: start
                     )

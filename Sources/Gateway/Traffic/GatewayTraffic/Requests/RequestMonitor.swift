@@ -62,7 +62,7 @@ final class RequestMonitor: NodeFeature {
         of subject: @autoclosure () -> AccessRecord.Subject
     ) {
         if !outcome.isCounted { count(outcome) }
-        if log.isWanted, outcome.isLogged {
+        if log.isWanted, !outcome.isLoginQuestion {
             log.add(AccessRecord(subject: subject(), outcome: copy outcome))
         }
     }

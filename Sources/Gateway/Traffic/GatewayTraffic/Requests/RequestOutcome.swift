@@ -13,6 +13,7 @@ struct RequestOutcome: Sendable {
     /// The error of a client that has not waited for the end of the response.
     static let clientLeft: String = "client-left"
     static let bodyTooLarge: String = "body-too-large"
+    static let loginFailed: String = "auth-failed"
     /// The errors that say nothing about the service.
     private static let clientErrors: Set<String> = [
         clientLeft, bodyTooLarge, "head-too-large", "invalid-request", "forward-removed",
@@ -52,8 +53,8 @@ struct RequestOutcome: Sendable {
     var isClientsFault: Bool = false
     /// Whether the monitor has counted the request before its end.
     var isCounted: Bool = false
-    /// False for a question to a login server, whose visitor has a line of its own.
-    var isLogged: Bool = true
+    /// A question to a login server is not logged, since its visitor has a line of its own.
+    var isLoginQuestion: Bool = false
 }
 
 extension RequestOutcome {
@@ -67,6 +68,13 @@ extension RequestOutcome {
     mutating func leave(_ departure: ClientEnd?) {
         words.error = Self.clientLeft
         self.departure = departure
+    }
+
+    /// Blames a login server whose question was given up; the gateway is its only client.
+    mutating func blameLoginServer() {
+        guard [Self.clientLeft, "timeout", "upstream-timeout"].contains(words.error) else { return }
+        words.error = Self.loginFailed
+        words.reason = FailureReason(LoginQuestion.limits)
     }
 
     mutating func fail(with problem: Problem) {
