@@ -314,7 +314,7 @@ import Testing
                 "--service", "login=\(try Self.loginServer().url)", "--site",
                 "a.test/admin auth=login/verify",
                 "--site", "a.test/admin auth-headers=Remote-User,X-Email", "--site",
-                "a.test buffer=false",
+                "a.test buffer=false", "--service-allow", "web=?*",
             ]
         )
         try eventually { try node.ask("GET /status").body.contains("service-unguarded") }
@@ -338,7 +338,7 @@ import Testing
         let (file, guarded) = (
             try TemporaryFile(base), base + "site: {a.test: {auth: web/verify}}\n"
         )
-        let web = ["--service", "web=\(try Self.echo("web").url)", "--service-allow", "web=*"]
+        let web = ["--service", "web=\(try Self.echo("web").url)", "--service-allow", "web=???"]
         let one = try NodeProcess("one", ["--config", file.path, "--public-listen", plain] + web)
         func reload(_ text: String, finding: String) throws {
             try text.write(toFile: file.path, atomically: true, encoding: .utf8)

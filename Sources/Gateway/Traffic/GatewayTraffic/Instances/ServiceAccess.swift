@@ -79,13 +79,17 @@ struct ServiceAccess: Equatable, Sendable {
     /// Those of the services that have an HTTP instance here, which any member may reach.
     func open(among services: Set<String>, at table: InstanceTable) -> [String] {
         let open: [LocalInstance] = table.all.filter { instance in
-            let bound = instance.applications.allSatisfy { inherited[ObjectIdentifier($0)] != nil }
+            let bound: Bool = instance.applications.allSatisfy {
+                inherited[ObjectIdentifier($0)]?.contains(where: isRestricted) == true
+            }
             return services.contains(instance.name.service.text)
                 && instance.serving.definition.speaksHTTP
-                && rules[instance.name.service] == nil && !bound
+                && !isRestricted(instance.name.service) && !bound
         }
         return Set(open.map(\.name.service.text)).sorted()
     }
+
+    private func isRestricted(_ service: ServiceName) -> Bool { rules[service]?.allowsAll == false }
 
     /// The rules without an instance, and the HTTP services without a rule, if there are both.
     ///
