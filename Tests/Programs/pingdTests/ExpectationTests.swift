@@ -34,6 +34,14 @@ import Testing
         try node.ask("GET /metrics").body.contains("\n\(line)\n")
     }
 
+    @Test func `maintenance of a host that only a wildcard serves is noted`() throws {
+        let node = try node([
+            "--public-listen", TestPort.address(), "--publish", "*=web", "--public-maintenance",
+            "b.test", "--service", "web=\(try application().url)",
+        ])
+        try eventually { try findings(node) == ["note site-in-maintenance b.test"] }
+    }
+
     @Test func `a site and a forward without an instance are never well, until one comes`() throws {
         let server = try application()
         let node = try node([

@@ -37,6 +37,8 @@ struct SiteCheck: Sendable {
                 faults[GatewayFacts.key(of: host)] = .noInstance
             }
         }
+        // A host that only a wildcard serves has no publication.
+        for host in settings.maintenance { faults[GatewayFacts.key(of: host)] = .maintenance }
         guard settings.listeners.contains(where: \.isSecure) else { return faults }
         let now: Int64 = WallClock.seconds
         let untrusted = route.untrustedHosts(at: now)
