@@ -158,6 +158,7 @@ import Testing
         let all = try ids("jobs q", at: one)
         try two.stop()
         try one.wait(forMembers: 1)
+        #expect(try one.run("queues purge q --dry-run", exitingWith: 2).errors.contains("at least"))
         for command in [
             "list", "jobs q", "show q \(all[0])", "run q \(all[0])", "cancel q \(all[1])", "dead q",
             "retry q \(all[2])", "discard q --all", "free q --worker w", "pause q", "settings q",

@@ -262,9 +262,10 @@ struct PurgeQueueCommand: QueueControlCommand {
         let total: Int = states.reduce(0) { $0 &+ all[$1, default: 0] }
         let parts: [String] = states.map { "\(all[$0, default: 0]) \($0.rawValue)" }
         var consequences = Consequences()
+        let least: String = found.notKnown?.isEmpty == false ? "at least " : ""
         // Jobs may be added before the request, so an empty queue is worth the question too.
         consequences.warn(
-            "this deletes \(quantity(total, "job")) of \(queue.name): "
+            "this deletes \(least)\(quantity(total, "job")) of \(queue.name): "
                 + parts.joined(separator: ", ")
         )
         if let members = found.notKnown, !members.isEmpty {
