@@ -92,6 +92,21 @@ import Testing
         try cluster.waitForRepair(of: 30)
     }
 
+    @Test func `a node that retires says that it keeps durable messages`() throws {
+        let away = try NodeProcess("away")
+        let node = try NodeProcess(
+            "one",
+            ["--data-dir", Temporary.path(), "--leave-on-stop", "--join", away.address]
+        )
+        try eventually { try node.ask("GET /members/away").status == 200 }
+        try away.stop()
+        let body = #"{"to":"away","text":"x","durable":true}"#
+        #expect(try node.ask("POST /send", body: body).status == 202)
+        try node.stop()
+        let log = node.program.errors.waitForEnd()
+        #expect(log.contains(#/error .*leaves with messages.*outbox=1/#), "\(log)")
+    }
+
     @Test func `a holder that retires beside a drained one says that it keeps jobs`() throws {
         let cluster = try QueueCluster(holders: 2, ["--leave-on-stop"])
         try cluster.front.add(1...3)

@@ -6,6 +6,7 @@ import GatewayMessages
 import GatewayRequests
 import GatewayTraffic
 import HTTPServer
+import Journal
 import Logging
 import Memberlist
 package import Messaging
@@ -98,6 +99,21 @@ struct NodeStop {
         await node.queues.finishLeases()
         await node.access.node.finishCalls(within: Self.flushTime)
         await node.queues.retire()
+        if settings.ending == .leave, !hasLeft { await reportStrandedMessages() }
+    }
+
+    /// Logs what `POST /leave` would tell its client; no member takes these messages over.
+    private func reportStrandedMessages() async {
+        guard let held = await node.messages.journal?.perform(.holdings(), within: Self.flushTime),
+            held.inbox + held.deadLetters + held.outbox > 0
+        else { return }
+        core.logger.error(
+            "the node leaves with messages that only its disk has",
+            metadata: [
+                "inbox": "\(held.inbox)", "dead-letters": "\(held.deadLetters)",
+                "outbox": "\(held.outbox)",
+            ]
+        )
     }
 
     private func servers(where isWanted: (ListenerRole) -> Bool) -> [Server] {
