@@ -97,6 +97,18 @@ import Testing
         #expect(errors.contains("only this node's disk has 3 jobs"), "\(errors)")
     }
 
+    @Test func `a leave beside a stopped holder says that its jobs were taken over`() throws {
+        let nodes = try NodeProcess.holders(3)
+        try nodes[0].add(3)
+        let holders = try nodes[0].queue().holders.flatMap { name in
+            nodes.filter { $0.name == name }
+        }
+        try holders[0].stop()
+        let errors = try holders[1].run("leave --yes --timeout 60s").errors
+        // On a slow machine, the jobs get their second copy before the leave.
+        #expect(errors.isEmpty || errors.hasSuffix("have taken those jobs over\n"), "\(errors)")
+    }
+
     @Test(arguments: ["SIGTERM", "leave"])
     func `the only holder tells the others that it ends with jobs`(ending: String) throws {
         let holder = try NodeProcess.holder("one")

@@ -39,9 +39,9 @@ struct LeaveCommand: NodeCommand {
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         guard consent.yes || consent.dryRun || session.console.canAsk else { throw .unconfirmed }
-        var hasQueues: Bool = false
+        var (hasQueues, hadOwnJobs): (Bool, Bool) = (false, false)
         let before = try Consequences(asking: node, "/leave/preview", for: StrandedBody.self) {
-            hasQueues = $0.jobs != nil
+            (hasQueues, hadOwnJobs) = ($0.jobs != nil, $0.jobs ?? 0 > 0)
             if let sentence = $0.sentence { $1.warn(sentence) }
         }
         if consent.dryRun {
@@ -64,6 +64,8 @@ struct LeaveCommand: NodeCommand {
         // Workers and senders have gone on meanwhile.
         if let sentence = answer.body.stranded?.sentence, !before.sentences.contains(sentence) {
             session.console.complain("now " + sentence)
+        } else if hadOwnJobs, answer.body.stranded?.jobs == 0 {
+            session.console.complain("other members have taken those jobs over")
         }
         guard answer.body.told else {
             session.console.complain(
