@@ -159,6 +159,25 @@ import Testing
         }
     }
 
+    @Test func `the others are asked for leaves while a remembered member is awaited`() async throws
+    {
+        try await ServedNode.run(Self.node(), history: Self.restartedHistory()) { served in
+            let asked = Counted()
+            served.node.script.withLock { script in
+                script.readiness.hasJoined = true
+                script.call = { outgoing, listener in
+                    if outgoing.method == "pingd.tombstones" { asked.add() }
+                    listener(.ended(.unknownMember))
+                    return CallHandle { _ in }
+                }
+            }
+            let members = [Member("node1"), Member("web", meta: #"{"pingd.found":"0"}"#)]
+            served.node.publish(MemberSnapshot(version: 11, localName: "node1", members: members))
+            try eventually { asked.value > 0 }
+            #expect(try served.ask("GET /readyz").status == 503)
+        }
+    }
+
     @Test func `a member that does not return after a power failure is dead`() async throws {
         let history = try await Self.restartedHistory()
         let node = Self.node(timeouts: Roster.Timeouts(afterJoin: .zero))

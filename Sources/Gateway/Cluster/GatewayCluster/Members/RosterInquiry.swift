@@ -59,10 +59,10 @@ package final class RosterInquiry: NodeFeature {
     package func begin(isMissingMember: Bool) {
         let now: Instant = MonotonicClock.now
         guard state.withLock({ (isMissingMember || !$0.hasMembers) && $0.notBefore <= now }),
-            access.node.hasLanes, access.roster.readiness.hasJoined,
-            let roster = try? access.roster.complete()
+            access.node.hasLanes, access.roster.readiness.hasJoined
         else { return }
-        let witnesses: [String] = roster.witnesses
+        // A remembered member that has left must be known as such before it is declared dead.
+        let witnesses: [String] = access.roster.soFar.snapshot.witnesses
         guard !witnesses.isEmpty,
             state.withLock({ exchange(&$0.notBefore, with: now + Self.interval) <= now })
         else { return }
