@@ -14,6 +14,10 @@ import Testing
         #expect(result.violations == [] && result.jobs > 20)
     }
 
+    @Test func `a holder that was cut off asks the others about a key`() {
+        #expect(QueueScenario.run(seed: 9_692).violations == [])
+    }
+
     @Test func `a seed that loses a disk gives the same run again`() {
         let result = QueueScenario.run(seed: 1)
         #expect(result.lostDisks > 0 && result == QueueScenario.run(seed: 1))

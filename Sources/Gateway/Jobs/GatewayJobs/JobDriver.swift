@@ -87,8 +87,8 @@ final class JobDriver: Sendable {
         var leaser: Leaser?
         if let caller, case .lease = request.action {
             leaser = Leaser(member: caller, queue: request.queue, waits: request.wait > .zero)
-            mailbox.withLock { $0.sight(caller) }
         }
+        if let caller, request.needsNews { mailbox.withLock { $0.sight(caller) } }
         guard case .reply(let reply, _) = await output(to: leaser, for: { .request(request, $0) })
         else { return .failed }
         if case .refused(.diskFull, _) = reply { tell(.diskIsFull) }

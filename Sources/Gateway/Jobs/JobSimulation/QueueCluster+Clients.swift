@@ -197,7 +197,7 @@ extension QueueCluster {
             return respond(isWell ? .outcomes([]) : .later, to: id, from: index, caller: caller)
         }
         let isLease: Bool = if case .lease = request.action { true } else { false }
-        if isLease, nodes[index].holder != nil {
+        if request.needsNews, nodes[index].holder != nil {
             nodes[index].inputs.append(.sighting(of: nodes[caller].name))
         }
         let waiter = Waiter.request(id, caller: caller)

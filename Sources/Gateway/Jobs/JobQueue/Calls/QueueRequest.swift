@@ -130,6 +130,15 @@ package struct QueueRequest: Equatable, Sendable {
         }
     }
 
+    /// Whether a holder that was cut off must first ask the others what they have done.
+    package var needsNews: Bool {
+        switch action {
+        case .lease: true
+        case .add(let jobs, _): jobs.contains(where: \.id.hasKey)
+        default: false
+        }
+    }
+
     /// How long a holder may wait with its reply, for jobs or for their second copy.
     package var wait: Duration {
         switch action {

@@ -24,7 +24,7 @@ package struct Holder: Sendable {
         case call(JobSyncCall, from: String, Ticket)
         /// The end of a call of this member; `nil` if it has failed.
         case reply(JobSyncReply?, from: String)
-        /// A member has asked for jobs.
+        /// A member has sent a request that `needsNews`.
         case sighting(of: String)
         /// A client's node has taken this member for silent.
         case missed
