@@ -10,6 +10,10 @@ import Determinism
 struct GrowingWindow: Equatable, Sendable {
     /// With a shorter round trip the first window fills the link, and bursts would pass for a rate.
     private static let shortestRoundTrip: Duration = .milliseconds(1)
+    /// Credit takes about this long on any link, while the processes at both ends are busy.
+    private static let busyRoundTrip: Duration = .milliseconds(2)
+    /// More than the buffers of sockets take in a burst.
+    private static let burstBytes: Int = 16 << 20
 
     /// The bytes that the link needs under way; 0 until some have passed.
     private(set) var size: Int = 0
@@ -22,8 +26,11 @@ struct GrowingWindow: Equatable, Sendable {
     private var lastPass: Instant?
     /// The size for which the period has called so far.
     private var sample: Int = 0
+    private var total: Int = 0
 
-    mutating func notePassed(_ bytes: Int, roundTrip: Duration, at now: Instant) {
+    mutating func notePassed(_ bytes: Int, roundTrip ofLink: Duration, at now: Instant) {
+        total += bytes
+        let roundTrip: Duration = total > Self.burstBytes ? max(ofLink, Self.busyRoundTrip) : ofLink
         guard roundTrip >= Self.shortestRoundTrip else { return size = 0 }
         if periodStart + roundTrip <= now {
             // Shrinks slowly, so that one late period does not empty the link.
