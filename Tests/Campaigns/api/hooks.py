@@ -283,6 +283,10 @@ def keep_rules_of_queues(case):
         keep_one_payload(body)
     for job in jobs_of_batch(body):
         keep_one_payload(job)
+    # Retrying thousands of expired jobs would take as long as the machine likes.
+    if len(jobs_of_batch(body)) > 100:
+        for fields in case.query or {}, body, *jobs_of_batch(body):
+            fields.pop("ttl", None)
     # A job that was not begun has no pause and no error.
     if str((case.query or {}).get("begun")).lower() == "false":
         case.query.pop("delay", None)
