@@ -179,7 +179,7 @@ extension JobRequests {
             holdings.own += group.primary == replica.name ? group.jobs : 0
             holdings.onlyHere += isOnlyHere(group) ? group.jobs : 0
             let isHeld: Bool = confirmedPartners(of: group).contains {
-                $0.run != nil && replica.members.members[$0.member]?.holderState != .draining
+                $0.run != nil && !replica.members.isDraining($0.member)
             }
             holdings.withoutOtherHolder += isHeld ? 0 : group.jobs
         }
