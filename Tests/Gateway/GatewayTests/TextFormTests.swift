@@ -97,6 +97,19 @@ import Testing
         #expect(try #require(Glob(pattern)).matches(name) == matches)
     }
 
+    @Test(arguments: [
+        (["*"], true), (["web1", "*?*", "web2"], true), (["n*", "Z*"], false), (["?"], false),
+        (["??*"], false), ([""], false),
+    ])
+    func `only stars, with at most one question mark, match all names`(
+        patterns: [String],
+        matchesAll: Bool
+    ) {
+        var glob = Glob()
+        for pattern in patterns { _ = glob.add(pattern) }
+        #expect(glob.matchesAll == matchesAll)
+    }
+
     @Test func `the length of a pattern counts in characters, as the description says`() {
         #expect(Glob(String(repeating: "ü", count: 256)) != nil)
         #expect(Glob(String(repeating: "ü", count: 257)) == nil)

@@ -21,6 +21,8 @@ package struct Glob: Equatable, Sendable {
         subscript(word: Int) -> UInt64 { word < words.count ? words[word] : 0 }
     }
 
+    /// Whether one pattern, such as `*` or `?*`, matches every name that is not empty.
+    package private(set) var matchesAll: Bool = false
     private var count = 0
     private var starts = Positions()
     private var ends = Positions()
@@ -53,6 +55,8 @@ package struct Glob: Equatable, Sendable {
         }
         ends.insert(position)
         count = position + 1
+        let others: String = pattern.filter { $0 != "*" }
+        if others != pattern, others.isEmpty || others == "?" { matchesAll = true }
         return true
     }
 

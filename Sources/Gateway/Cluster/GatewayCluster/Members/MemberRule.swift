@@ -17,8 +17,7 @@ package struct MemberRule: Equatable, Sendable {
 
     package var hasTags: Bool { !tags.isEmpty }
 
-    /// Whether a pattern such as `*` or `?*` fits names that have nothing in common.
-    package var allowsAll: Bool { ["node-1", "ZZZZZZZZZZ"].allSatisfy(names.matches) }
+    package var allowsAll: Bool { names.matchesAll }
 
     /// Adds a name, a pattern or `tag:KEY=VALUE`; returns false for any other text.
     package mutating func add(_ entry: String) -> Bool {
