@@ -9,10 +9,10 @@
 #   of a plain `swift build`.
 # - DEBUG is not defined. With it, ArgumentParser validates all commands at each start of a program,
 #   which is three quarters of that start. `DeclarationTests` do it once instead.
-#
+unoptimised=(--configuration release -Xswiftc -Onone -Xswiftc -enable-testing
+    -Xswiftc -no-emit-module-separately-wmo)
 # The folder is not that of `swift build`: SwiftPM builds everything anew when options differ.
-quick=(--scratch-path .build-quick --configuration release -Xswiftc -Onone -Xswiftc -enable-testing
-    -debug-info-format none -Xswiftc -no-emit-module-separately-wmo)
+quick=("${unoptimised[@]}" --scratch-path .build-quick -debug-info-format none)
 
 # Huge pages for the compiler's heap save about 5 % of its CPU time.
 swift_build() { GLIBC_TUNABLES=glibc.malloc.hugetlb=1 swift build "$@"; }
