@@ -12,6 +12,7 @@ import Testing
 @testable import GatewayCluster
 @testable import GatewayHealth
 @testable import GatewayMessages
+@testable import HTTP1
 @testable import JobQueue
 
 /// Small forms that nodes and scripts of a released version read: tags, entries and codes.
@@ -263,6 +264,15 @@ import Testing
                 + replies.map { "queue reply: \($0.bytes(in: .first).escaped)" }
                 + ["sync call: \(call.bytes.escaped)", "sync reply: \(reply.bytes.escaped)"]
                 + ["token: \(token.text)", "id: \(id.jobText)"]
+        )
+    }
+
+    @Test func `methods and headers between nodes have the names that were released`() throws {
+        let headers = FieldToken.allCases.map { "\($0.name)" }.filter { $0.hasPrefix("Pingd-") }
+        try Released.expectKept(
+            "methods/names.txt",
+            in: PeerMethod.allCases.map { "method: \($0.rawValue)" }
+                + headers.map { "header: \($0)" }
         )
     }
 

@@ -57,7 +57,7 @@ import Testing
             .giveBack([token]), .listDead(after: 7, limit: 3, hasPayloads: true),
             .endDead([7], isDiscarded: true), .count, .probe(wasSilent: true),
             .list(.delayed, after: job.position, limit: 3), .show(7), .cancel([7]), .run([7]),
-            .cutoff(age: .seconds(1)), .purge(purge), .settings(nil), .settings(change),
+            .cutoff(age: .seconds(1)), .purge(purge), .settings(nil), .settings(change), .confirm,
         ]
         if form == .third {
             var later = settings
@@ -90,12 +90,17 @@ import Testing
         count.damaged = 1
         count.error = "no"
         count.settings = StoredSettings(settings, revision: 8)
-        let replies: [QueueReply] = [
+        var replies: [QueueReply] = [
             .leased([leased]), .dead([dead]), .counts([count], limitBytes: 10),
             .jobs([JobView(job: job, state: .running, content: content)], next: job.position),
             .purged(3, next: job.position), .settings(settings, copies: 2), .cutoff(cutoff),
             .superseded(by: 9),
         ]
+        if form == .third {
+            count.standIns = ["two": QueueCount(queue: "", waiting: 1, bytes: 257)]
+            count.overruled = ["three"]
+            replies.append(.counts([count], limitBytes: 10))
+        }
         let bytes = replies.map { $0.bytes(in: form) }
         #expect(bytes.map(QueueReply.read) == replies)
         try Released.expectKept(record("queue-replies", form), in: bytes.map(\.escaped))

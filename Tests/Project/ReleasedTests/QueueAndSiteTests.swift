@@ -91,13 +91,31 @@ import WireSecurity
             "max-body=1MB", "timeout=10m", "buffer=false", "compress=true", "allow=10.0.0.0/8",
             "header=X-Frame-Options: DENY",
         ]
-        let node = try NodeProcess(
-            "one",
-            Self.keyed + rules.flatMap { ["--site", "shop.test/git " + $0] } + [
-                "--public-listen", TestPort.address(), "--publish", "shop.test=shop,old.test=old",
-                "--public-maintenance", "old.test",
-            ]
+        let lines = try await sites(
+            rules.flatMap { ["--site", "shop.test/git " + $0] }
+                + ["--publish", "shop.test=shop,old.test=old", "--public-maintenance", "old.test"]
         )
+        try Released.expectKept("methods/site-rules.txt", in: lines)
+    }
+
+    @Test func `today's gateway describes logins, answers and all other hosts as 0.8.0 did`()
+        async throws
+    {
+        let rules = [
+            "admin auth=login/verify", "admin auth-headers=Remote-User", "api strip-prefix=true",
+            "api request-header=X-Tenant: a", "old redirect=/new/", "metrics respond=404",
+        ]
+        let lines = try await sites(
+            rules.flatMap { ["--site", "shop.test/" + $0] }
+                + ["--publish", "shop.test=shop,shop.test/api=api,*=rest"]
+        )
+        try Released.expectKept("methods/site-guards.txt", in: lines)
+    }
+
+    /// The lines of both replies of `pingd.sites`, from a gateway with these arguments.
+    private func sites(_ arguments: [String]) async throws -> [String] {
+        let listener = ["--public-listen", TestPort.address()]
+        let node = try NodeProcess("one", Self.keyed + listener + arguments)
         try eventually("the node to be ready") { try node.ask("GET /readyz").status == 200 }
         let peer = try await member(beside: node)
         var lines: [String] = []
@@ -107,7 +125,7 @@ import WireSecurity
                 .call("pingd.sites", of: "one", body: Array(body.utf8), timeout: .seconds(60))
             lines += String(decoding: reply, as: UTF8.self).split(separator: "\n").map(String.init)
         }
-        try Released.expectKept("methods/site-rules.txt", in: lines)
+        return lines
     }
 
     @Test func `today's gateway and a released one share a certificate`() async throws {

@@ -278,3 +278,17 @@ site:
 public-listen: 127.0.0.1:0
 publish: example.com=web
 site: ["example.com/git timeout=10m", "example.com compress=true"]
+---
+public-listen: 127.0.0.1:0
+publish: {example.com: web, example.com/api: api, "*": rest}
+site:
+  example.com/api: {strip-prefix: true, request-header: {X-Tenant: shop, X-Debug: ""}}
+  example.com/admin: {auth: login/verify, auth-headers: [Remote-User]}
+  example.com/admin/open: {auth: off}
+  example.com/old: {redirect: /new/}
+  example.com/old/kept: {redirect: off}
+  example.com/metrics: {respond: 404}
+  example.com/metrics/open: {respond: off}
+  example.com/about: {respond: FOLDER/page.html}
+  example.org: {redirect: "https://example.com/"}
+  "*": {max-body: 1MB}
