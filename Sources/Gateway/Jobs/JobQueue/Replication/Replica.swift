@@ -202,9 +202,11 @@ struct Replica: Sendable {
     /// Whether nothing can have happened to the job that its other replicas have not told.
     ///
     /// A member that was frozen or cut off does not know that, so it needs a recent reply of each.
+    /// A former primary that is back must also have answered about this job.
     func mayHandOut(_ record: JobRecord, at now: Instant) -> Bool {
         record.copies.allSatisfy { copy in
             guard members.answers(copy.member) else { return !returns.awaitsAll(at: now) }
+            if copy.state == .behind, returns.mayBeRival(copy.member) { return false }
             return members.hasJustReplied(copy.member, at: now)
                 && !members.hasRestarted(since: copy)
         }

@@ -31,6 +31,13 @@ struct Returns: Sendable {
 
     func absences(of member: String) -> UInt64 { counted[member] ?? 0 }
 
+    /// Whether the member was overruled here, and has not heard all of that yet.
+    ///
+    /// It may have gone on with the same jobs. As their primary, it counts no absence for that.
+    func mayBeRival(_ member: String) -> Bool {
+        uninformed.contains(member) && absences(of: member) > 0
+    }
+
     /// Counts an absence of each overruled primary that does not answer.
     mutating func count(_ tally: inout JobTally, among members: QueueMembers) {
         overruled.formUnion(exchange(&tally.overruled, with: []))
