@@ -7,7 +7,6 @@ import JobQueue
 import Logging
 import Memberlist
 import Reactor
-import TestNodes
 import TestSupport
 import Testing
 
@@ -231,17 +230,6 @@ import Testing
         }
     }
 
-    private static func member(beside node: NodeProcess, port: UInt16 = TestPort.next())
-        async throws -> Node
-    {
-        let peer = try await Node.forTest("released") {
-            ($0.profile, $0.lanes, $0.bindPort) = (.lan, true, port)
-        }
-        try #require(await peer.join([node.address]).contacted == 1)
-        try node.wait(forMembers: 2)
-        return peer
-    }
-
     @Test func `today's node tells a released one which services it had`() async throws {
         let node = try NodeProcess("one")
         let port = TestPort.next()
@@ -254,7 +242,7 @@ import Testing
         }
         try former.stop()
         try node.wait(forMembers: 1)
-        let reply = try await Self.member(beside: node, port: port)
+        let reply = try await MixedCluster.member(beside: node, keys: [], port: port)
             .call("pingd.past", of: "one", body: [], timeout: .seconds(60))
         let names = String(decoding: reply, as: UTF8.self).split(separator: ",")
         #expect(Set(names) == ["api", "web"])
@@ -262,7 +250,7 @@ import Testing
 
     @Test func `today's holder ends the waiting lease of a released node`() async throws {
         let node = try NodeProcess("one", ["--data-dir", Temporary.path()])
-        let peer = try await Self.member(beside: node)
+        let peer = try await MixedCluster.member(beside: node, keys: [])
         #expect(try node.ask("POST /queues/q/jobs?delay=1h", body: #"{"text":"a"}"#).status < 300)
         let lease = QueueRequest(
             .lease(limit: 1, duration: nil, wait: .seconds(300), worker: "w"),
@@ -290,7 +278,7 @@ import Testing
     /// `FormTests` have the bytes of trials, whose numbers differ with each measurement.
     @Test func `today's node tests its links for a released one`() async throws {
         let node = try NodeProcess("one")
-        let peer = try await Self.member(beside: node)
+        let peer = try await MixedCluster.member(beside: node, keys: [])
         let call: [UInt8] = [0, 0x07, 0xD0] + [8] + "released".utf8 + [8] + "stranger".utf8
         let reply = try await peer.call("pingd.test", of: "one", body: call, timeout: .seconds(60))
         #expect(reply.count == 30 && reply[0] > 0)

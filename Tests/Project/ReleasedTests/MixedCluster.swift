@@ -26,7 +26,7 @@ struct MixedCluster {
     let front: Node
 
     /// The gossip key of all nodes.
-    private static let key = [UInt8](0..<16)
+    static let key = [UInt8](0..<16)
 
     /// Runs `body`, which must cause exactly the calls in `methods/RECORD.txt`.
     ///
@@ -62,9 +62,13 @@ struct MixedCluster {
         }
     }
 
-    private static func member(beside pingd: NodeProcess) async throws -> Node {
+    /// Starts the node `released`, and returns when `pingd` knows it.
+    static func member(beside pingd: NodeProcess, keys: [[UInt8]] = [key], port: UInt16? = nil)
+        async throws -> Node
+    {
         let node = try await Node.forTest("released") { settings in
-            (settings.profile, settings.keys, settings.lanes) = (.lan, [key], true)
+            (settings.profile, settings.keys, settings.lanes) = (.lan, keys, true)
+            if let port { settings.bindPort = port }
         }
         try #require(await node.join([pingd.address]).contacted == 1)
         try pingd.wait(forMembers: 2)

@@ -3,7 +3,6 @@
 import Foundation
 import GatewayAPI
 import Memberlist
-import TestNodes
 import TestSupport
 import Testing
 import WireSecurity
@@ -11,8 +10,7 @@ import WireSecurity
 /// The jobs and certificates that two nodes of 0.5.0 have left, opened by today's `pingd`.
 @Suite(.scoped) struct QueueAndSiteTests {
     private static let record: String = "journal-v6-queues"
-    private static let key = [UInt8](0..<16)
-    private static let keyed = ["--key", Data(key).base64EncodedString()]
+    private static let keyed = ["--key", Data(MixedCluster.key).base64EncodedString()]
     private static let secret: String = "0123456789abcdef"
     /// Takes the place of the recorded authority; no program listens there.
     private let authority = "https://\(TestPort.address())/dir"
@@ -80,7 +78,7 @@ import WireSecurity
 
     @Test func `today's gateway describes its sites as a released one did`() async throws {
         let node = try gateway(ReleasedJournal("\(Self.record)/one", authority: authority))
-        let peer = try await member(beside: node)
+        let peer = try await MixedCluster.member(beside: node)
         let reply = try await peer.call("pingd.sites", of: "one", body: [], timeout: .seconds(60))
         let lines = String(decoding: reply, as: UTF8.self).split(separator: "\n").map(String.init)
         try Released.expectKept("methods/site-forms.txt", in: lines)
@@ -117,7 +115,7 @@ import WireSecurity
         let listener = ["--public-listen", TestPort.address()]
         let node = try NodeProcess("one", Self.keyed + listener + arguments)
         try eventually("the node to be ready") { try node.ask("GET /readyz").status == 200 }
-        let peer = try await member(beside: node)
+        let peer = try await MixedCluster.member(beside: node)
         var lines: [String] = []
         for body in ["", "check"] {
             let reply =
@@ -130,7 +128,7 @@ import WireSecurity
 
     @Test func `today's gateway and a released one share a certificate`() async throws {
         let node = try gateway(ReleasedJournal("\(Self.record)/one", authority: authority))
-        let peer = try await member(beside: node)
+        let peer = try await MixedCluster.member(beside: node)
         try await peer.updateMetadata(
             Array(#"{"pingd.acme":"1","pingd":{"v":1}}"#.utf8),
             timeout: .seconds(60)
@@ -205,15 +203,6 @@ import WireSecurity
             let body = try? node.ask("GET /certificates").decoded(CertificatesBody.self)
             return body?.certificates.count(where: \.isValid) == 2 && body?.gateways == ["one"]
         }
-        return node
-    }
-
-    private func member(beside pingd: NodeProcess) async throws -> Node {
-        let node = try await Node.forTest("released") { settings in
-            (settings.profile, settings.keys, settings.lanes) = (.lan, [Self.key], true)
-        }
-        try #require(await node.join([pingd.address]).contacted == 1)
-        try pingd.wait(forMembers: 2)
         return node
     }
 }
