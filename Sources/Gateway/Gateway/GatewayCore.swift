@@ -150,12 +150,7 @@ package final class GatewayCore: ObserverDelegate {
     package func storedPosition(of peer: String) -> LanePosition? { parts.feed.accepted(of: peer) }
 
     package func method(named name: String) -> CallMethod? {
-        methods[name] ?? { [self] in $0.reply(with: askWorker) }
-    }
-
-    private func askWorker(_ request: CallRequest) async throws(CallError) -> [UInt8] {
-        guard let node else { throw .unknownMethod }
-        return try await node.messages.askWorker(request)
+        methods[name] ?? node?.messages.askWorker
     }
 
     package func receive(_ event: NodeEvent) {

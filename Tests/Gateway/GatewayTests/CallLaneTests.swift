@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import Memberlist
+import GatewayCluster
+import GatewayRequests
 import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import Memberlist
 
 /// Calls over HTTP, from one real node to another over a lane between them.
 @Suite(.scoped) struct CallLaneTests {
@@ -32,6 +34,27 @@ import Testing
         #expect(reply.status == 204)
         let answer = try caller.lastResponse()
         #expect((answer.status, answer.body) == (200, "QUIET"))
+    }
+
+    @Test(arguments: ["upper", "pingd.query"])
+    func `a stop counts a call from its arrival, before its task has run`(method: String)
+        async throws
+    {
+        let core = try await Station.start("node1").gateway.core
+        let open = try #require(core.node).access.openRequests
+        let call = IncomingCall(
+            caller: "node2",
+            method: method,
+            body: [],
+            isStreamed: true,
+            budget: nil,
+            handle: CallHandle { _ in }
+        )
+        var listener = core.method(named: method)?(call)
+        #expect(open.count == 1)
+        listener?(.ended(.cancelled))
+        listener = nil
+        #expect(open.count == 0)
     }
 
     @Test func `reserved methods reach neither from clients nor to applications`() async throws {

@@ -77,7 +77,8 @@ package final class MessageFeature: NodeFeature {
     package func add(to methods: inout PeerMethods) {
         receiver.add(to: &methods)
         methods.on(.event, feed.receiveEvents)
-        methods.on(.query, responder.answer)
+        let answer: CallMethod = PeerMethod.query.answered(by: responder.answer)
+        methods.onStreamed(.query, access.openRequests.counting(answer))
     }
 
     package var readings: Readings {
@@ -100,11 +101,9 @@ package final class MessageFeature: NodeFeature {
     /// Has the consumers that wait look into the inbox.
     package func wakeConsumers(forPings arePings: Bool) { consumers?.wake(isPing: arePings) }
 
-    /// Has an application answer the call of another member.
-    package func askWorker(_ request: CallRequest) async throws(CallError) -> [UInt8] {
-        try await access.openRequests.counting(.change, from: .method(request.method)) {
-            () async throws(CallError) in try await calls.answer(request)
-        }
+    /// Has an application answer the calls of other members.
+    package var askWorker: CallMethod {
+        access.openRequests.counting { [calls] in $0.reply(with: calls.answer) }
     }
 
     /// Takes the query of a member of a Serf cluster, on the gossip thread.

@@ -47,14 +47,13 @@ struct CallRoute: Sendable {
         if request.parameters["member"] == "*" {
             fields.nameMember(member)
         }
+        let ticket = access.openRequests.add(.change, from: .listener(request.listener))
         return .task(.node(after: timeout, cancelsWork: true)) {
-            [fields, listener = request.listener] () async throws(Problem) in
+            [fields] () async throws(Problem) in
+            defer { extendLifetime(ticket) }
             var response: Response
             do throws(Problem) {
-                response = Response(
-                    fields: fields,
-                    body: try await reply(to: outgoing, at: listener)
-                )
+                response = Response(fields: fields, body: try await reply(to: outgoing))
             } catch {
                 response = error.response
             }
@@ -63,14 +62,9 @@ struct CallRoute: Sendable {
         }
     }
 
-    private func reply(to outgoing: OutgoingCall, at listener: ObjectIdentifier?)
-        async throws(Problem) -> [UInt8]
-    {
+    private func reply(to outgoing: OutgoingCall) async throws(Problem) -> [UInt8] {
         do throws(CallError) {
-            return try await access.openRequests.counting(.change, from: .listener(listener)) {
-                () async throws(CallError) in
-                try await outgoing.reply(atMost: broker.bodyLimit, by: access.node.call)
-            }
+            return try await outgoing.reply(atMost: broker.bodyLimit, by: access.node.call)
         } catch .unknownMember {
             // The node's table lacks the member; the roster knows whether it ever was one.
             _ = try access.roster.member(named: outgoing.member)

@@ -18,15 +18,12 @@ struct QueryResponder: Sendable {
         guard let query = QueryMessage(body) else { throw .failed("the request is not a query") }
         // Without a worker the member is silent, also when the query cannot wait for one.
         try? await broker.awaitWorker(of: query.name, within: request.timeout)
-        return try await access.openRequests.counting(.change, from: .method(request.method)) {
-            () async throws(CallError) in
-            try await broker.answer(
-                query.name,
-                of: request.caller,
-                query.payload,
-                within: request.timeout
-            )
-        }
+        return try await broker.answer(
+            query.name,
+            of: request.caller,
+            query.payload,
+            within: request.timeout
+        )
     }
 
     /// Takes a query of a Serf cluster; call this on the gossip thread.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Memberlist
 import Synchronization
 
 /// The requests and calls that have an end of their own, and that a stopping node waits for.
@@ -72,18 +73,16 @@ package final class OpenRequests: Sendable {
         return Ticket(requests: self, number: number)
     }
 
-    /// Counts `work` until it returns.
-    package func counting<Value, Failure>(
-        _ kind: Kind,
-        from source: Source,
-        _ work: () async throws(Failure) -> Value
-    )
-        async throws(Failure) -> Value
-    {
-        let ticket: Ticket = add(kind, from: source)
-        let value: Value = try await work()
-        _ = consume ticket
-        return value
+    /// Counts each call of `method` for as long as the node keeps the call's listener.
+    ///
+    /// A count in the call's task could begin after the stop has found nothing open. The stop would
+    /// then close the API, which the call's worker needs.
+    package func counting(_ method: @escaping CallMethod) -> CallMethod {
+        { [self] call in
+            let ticket: Ticket = add(.change, from: .method(call.method))
+            let listener: CallListener = method(call)
+            return { event in withExtendedLifetime(ticket) { listener(event) } }
+        }
     }
 
     package func beginStop() { isStopping.store(true, ordering: .sequentiallyConsistent) }
