@@ -38,6 +38,24 @@ import Testing
         #expect(cluster.count()?.waiting == 0)
     }
 
+    @Test func `one reply of a former primary frees only the jobs that it is about`() {
+        let cluster = Holders(2)
+        let (first, second) = (cluster.ranked[0], cluster.ranked[1])
+        let batches = (0..<2).map { _ in cluster.jobs(JobSyncCall.entryLimit) }
+        for batch in batches { cluster.add(batch) }
+        // Behind a cut link, the second holder takes the jobs over while the first ends them.
+        cluster.silent = [first, second]
+        cluster.members[second]?.holderState = .draining
+        for _ in 0..<8 { cluster.pass(step) }
+        for batch in batches { _ = cluster.ask(.cancel(batch.map(\.id))) }
+        cluster.step(second, .sighting(of: first))
+        let waiting = cluster.wait(at: 1)
+        cluster.silent = [second]
+        cluster.now += QueueBudget.probePause
+        cluster.step(second, nil)
+        #expect(cluster.leased(waiting) == [] && cluster.holdings(at: 1)?.jobs == 0)
+    }
+
     @Test(arguments: [true, false])
     func `a holder that was missed awaits a frozen one, unless it has just started`(isNew: Bool) {
         let cluster = Holders(3)
