@@ -12,6 +12,6 @@ from lab.campaign import ENDING, Campaign, Option
 
 CAMPAIGN = Campaign(
     [Option("--only", "NAME", "run only this scenario; repeatable"),
-     Option("--upgrade-from", "PROGRAM", "also go back to this release, and say if it starts")],
+     Option("--upgrade-from", "PROGRAM", "also upgrade from this release, and go back to it")],
     tools=["systemd-nspawn"], namespaces=ENDING, needs_root=True,
 )

@@ -283,6 +283,17 @@ def get_self(address: Address, timeout: float) -> None:
             raise WrongResponse("another server has answered")
 
 
+def stopped_release_starts_after_an_upgrade(machine: Machine) -> None:
+    machine.install("pingd-old")
+    try:
+        apply(machine, {"data-dir": "/var/lib/pingd/upgraded"})
+        machine.host.run("systemctl stop pingd")
+    finally:
+        machine.install("pingd-new")
+    machine.host.run("systemctl start pingd")
+    expect_service({"API": get_members})
+
+
 def go_back(machine: Machine, settings: Settings, has_own_unit: bool) -> str:
     """Returns what became of the release."""
     settings = settings | {"http-token-file": "/etc/pingd/tokens"}
@@ -331,6 +342,6 @@ SCENARIOS = [
     removed_listeners_close_at_a_restart,
     reload_closes_and_stores_forwards, change_to_loopback_takes_effect,
     unix_socket_outlasts_a_restart, unix_socket_is_reached_by_the_user_of_the_unit,
-    socket_unit_starts_the_node,
-    socket_unit_works_with_the_address_of_the_guide, going_back_exposes_nothing,
+    socket_unit_starts_the_node, socket_unit_works_with_the_address_of_the_guide,
 ]
+WITH_RELEASE = [stopped_release_starts_after_an_upgrade, going_back_exposes_nothing]

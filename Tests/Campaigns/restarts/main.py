@@ -8,17 +8,16 @@ import time
 
 from lab.campaign import chosen
 from lab.waiting import Broken, check
-from restarts.dangers import SCENARIOS, clean_up, going_back_exposes_nothing, prepare
+from restarts.dangers import SCENARIOS, WITH_RELEASE, clean_up, prepare
 from restarts.machine import machine
 
 
 def run(options: argparse.Namespace) -> None:
-    names = chosen(options.only, (one.__name__ for one in SCENARIOS))
-    scenarios = [one for one in SCENARIOS if not names or one.__name__ in names]
-    if going_back_exposes_nothing in scenarios and not options.upgrade_from:
-        if names:
-            sys.exit(f"soak: {going_back_exposes_nothing.__name__} needs --upgrade-from")
-        scenarios.remove(going_back_exposes_nothing)
+    names = chosen(options.only, (one.__name__ for one in SCENARIOS + WITH_RELEASE))
+    possible = SCENARIOS + WITH_RELEASE if options.upgrade_from else SCENARIOS
+    scenarios = [one for one in possible if not names or one.__name__ in names]
+    for name in set(names) - {one.__name__ for one in possible}:
+        sys.exit(f"soak: {name} needs --upgrade-from")
     with machine() as one:
         one.boot(options.programs, options.upgrade_from)
         prepare(one)
