@@ -50,7 +50,7 @@ struct CallRoute: Sendable {
         let ticket = access.openRequests.add(.change, from: .listener(request.listener))
         return .task(.node(after: timeout, cancelsWork: true)) {
             [fields] () async throws(Problem) in
-            defer { extendLifetime(ticket) }
+            defer { withExtendedLifetime(ticket) {} }
             var response: Response
             do throws(Problem) {
                 response = Response(fields: fields, body: try await reply(to: outgoing))

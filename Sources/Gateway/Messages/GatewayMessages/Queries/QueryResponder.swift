@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayCluster
-import GatewayRequests
 import Memberlist
 import Serf
 import Wire
