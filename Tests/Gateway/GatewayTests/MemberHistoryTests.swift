@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayAPI
 import Journal
 import LinkDiagnosis
@@ -183,7 +184,21 @@ import Testing
         node.probe("db-1", in: .milliseconds(1), at: 2_000)
         #expect(history.troubles.isEmpty)
         history.hear(.missed("db-1", .timedOut, at: 3_000))
-        #expect(history.troubles["db-1"]?.map(\.atUnixMilliseconds) == [3_000])
+        #expect(history.troubles["db-1"]?.map(\.at.unixMilliseconds) == [3_000])
+    }
+
+    @Test(arguments: [-8, 8] as [Int64])
+    func `a step of the clock neither keeps a trouble nor hides one`(days: Int64) {
+        let history = history()
+        let node = ScriptedNode()
+        history.connect(to: node) {}
+        let (before, after) = (NodeTime(1_000, wrongBy: days * 86_400_000), NodeTime(2_000))
+        for (name, missedAt, answeredAt) in [("well", before, after), ("sick", after, before)] {
+            let fact = MemberCauseTests.missed(.timedOut)
+            history.hear(.observed(.init(name: name, address: "", at: missedAt, fact: fact)))
+            node.latestProbes.add(name, roundTrip: .milliseconds(1), endedAt: answeredAt)
+        }
+        #expect(history.troubles.keys.sorted() == ["sick"])
     }
 
     @Test func `what becomes known of a probe later takes the place of its first report`() {
@@ -201,7 +216,7 @@ import Testing
         #expect(troubles.of("db-1", lastAnswer: nil) == expected)
         // The member has answered since, so the old probe is no trouble any more.
         probe.isUpdate = true
-        troubles.add(.init("db-1", .probeMissed(probe), at: 1_300), lastAnswer: 1_250)
+        troubles.add(.init("db-1", .probeMissed(probe), at: 1_300), lastAnswer: NodeTime(1_250))
         #expect(troubles.observations.isEmpty)
     }
 
@@ -383,8 +398,18 @@ extension NodeEvent {
 
 extension MemberObservation {
     init(_ name: String, _ fact: Fact, at: Int64) {
-        self.init(name: name, address: "127.0.0.1:7947", atUnixMilliseconds: at, fact: fact)
+        self.init(name: name, address: "127.0.0.1:7947", at: NodeTime(at), fact: fact)
     }
+}
+
+extension NodeTime {
+    /// A time of day, with the instant that it has by the present clocks.
+    init(_ time: Int64, wrongBy error: Int64 = 0) {
+        let instant = Self.clocks.instant(atUnixMilliseconds: time)
+        self.init(instant: instant, unixMilliseconds: time + error)
+    }
+
+    private static let clocks = WallClockOffset.present
 }
 
 extension MemberSnapshot {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayAPI
 import JobQueue
 import Journal
@@ -127,10 +128,22 @@ import Testing
         for (formedAt, codes) in [(nil, ["unresponsive"]), (999, ["unresponsive"]), (1_000, [])]
             as [(Int64?, [String])]
         {
-            watch.formedAt = formedAt
+            watch.formedAt = formedAt.map { NodeTime($0).instant }
             let troubles = watch.troubles(in: roster, RosterFacts().members(of: roster.snapshot))
             #expect(troubles.map(\.code) == codes)
         }
+    }
+
+    @Test func `a claim to a name ends, also if the clock is set back`() {
+        let history = MemberHistory()
+        let claim = MemberEvent.conflict(existing: Member("db"), claimant: Member("db"))
+        history.hear(.changed(claim, isSelf: false))
+        let roster = history.members(in: .of([Member("node1"), Member("db")]))
+        let troubles = [-3_600_000, 0, 3_600_000].map { step in
+            MemberWatch(history: history, NodeReport(named: "node1"), at: history.now + step)
+                .troubles(in: roster, RosterFacts().members(of: roster.snapshot)).count
+        }
+        #expect(troubles == [0, 1, 0])
     }
 
     @Test func `it serves the members and their changes, and no route that acts`() async throws {

@@ -182,7 +182,7 @@ final class ScriptedNode: ClusterNode {
 
     /// Notes that a member has answered a probe.
     func probe(_ name: String, in roundTrip: Duration?, at time: Int64 = 1_795_341_600_000) {
-        latestProbes.add(name, roundTrip: roundTrip, endedAtUnixMilliseconds: time)
+        latestProbes.add(name, roundTrip: roundTrip, endedAt: NodeTime(time))
     }
 
     var lastOrder: MessageRequest? { script.withLock { $0.orders.last } }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import TestSupport
 import Testing
 
@@ -192,11 +193,12 @@ import Testing
 /// The latest round-trip time of each member.
 @Suite(.scoped) struct LatestProbesTests {
     @Test func `of each member the latest probe is kept, and told once`() {
+        let time = { NodeTime(instant: .origin, unixMilliseconds: $0) }
         let latest = LatestProbes(last: 100)
         #expect(latest.page(after: nil) == LatestProbes.Page(probes: [], last: 100))
-        latest.add("a", roundTrip: .milliseconds(3), endedAtUnixMilliseconds: 1)
-        latest.add("b", roundTrip: nil, endedAtUnixMilliseconds: 2)
-        latest.add("a", roundTrip: .milliseconds(1), endedAtUnixMilliseconds: 3)
+        latest.add("a", roundTrip: .milliseconds(3), endedAt: time(1))
+        latest.add("b", roundTrip: nil, endedAt: time(2))
+        latest.add("a", roundTrip: .milliseconds(1), endedAt: time(3))
         let b = ProbeResult(number: 102, name: "b", roundTrip: nil, endedAtUnixMilliseconds: 2)
         let a = ProbeResult(
             number: 103,

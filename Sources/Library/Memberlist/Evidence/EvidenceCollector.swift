@@ -30,10 +30,7 @@ final class EvidenceCollector {
             }
         case .answeredLate:
             silence.remove(name)
-            node.published.latestProbes.addLateAnswer(
-                of: name.text,
-                atUnixMilliseconds: node.wallClock.unixMilliseconds(at: node.loop.now)
-            )
+            node.published.latestProbes.addLateAnswer(of: name.text, at: node.readTime())
         case .probeMissed(let probe, let isUpdate):
             let missed = silence.report(MissedProbe(probe, isUpdate: isUpdate), of: name)
             report(.probeMissed(missed), of: name, at: evidence.endpoint)
@@ -61,7 +58,7 @@ final class EvidenceCollector {
         let observation = MemberObservation(
             name: name.text,
             address: node.zones.text(of: endpoint),
-            atUnixMilliseconds: node.wallClock.unixMilliseconds(at: node.loop.now),
+            at: node.readTime(),
             fact: fact
         )
         delegate.receive(.observed(observation))

@@ -34,14 +34,13 @@ package struct MemberObservation: Sendable, Equatable {
     package let name: String
     /// The member's gossip address: `ip:port`.
     package let address: String
-    /// Milliseconds since 1970-01-01T00:00:00Z, by the local clock.
-    package let atUnixMilliseconds: Int64
+    package let at: NodeTime
     package let fact: Fact
 
-    package init(name: String, address: String, atUnixMilliseconds: Int64, fact: Fact) {
+    package init(name: String, address: String, at: NodeTime, fact: Fact) {
         self.name = name
         self.address = address
-        self.atUnixMilliseconds = atUnixMilliseconds
+        self.at = at
         self.fact = fact
     }
 }

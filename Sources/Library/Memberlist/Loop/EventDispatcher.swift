@@ -162,7 +162,7 @@ final class EventDispatcher {
         node.published.latestProbes.add(
             report.target.name.text,
             roundTrip: report.directAnswer?.roundTrip,
-            endedAtUnixMilliseconds: node.wallClock.unixMilliseconds(at: node.loop.now)
+            endedAt: node.readTime()
         )
         guard let answer = report.directAnswer else { return }
         node.evidence.forget(report.target.name)

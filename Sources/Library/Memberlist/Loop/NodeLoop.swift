@@ -94,10 +94,7 @@ final class NodeLoop {
         swiftMetrics = SwiftMetricsOutput(settings)
         distributions = Distributions(alsoTo: swiftMetrics)
         startedAt = loop.now
-        wallClock = WallClockOffset(
-            now: MonotonicClock.now,
-            wallMicroseconds: WallClock.microseconds
-        )
+        wallClock = .present
         versionBase = UInt64(max(0, WallClock.microseconds))
         zones = LinkZones(bound: sockets.packets.address)
         var membership = settings.membershipSettings
@@ -242,6 +239,15 @@ final class NodeLoop {
         }
     }
 
+    /// The time of this turn.
+    ///
+    /// If the time of day was set, the members get their times anew.
+    func readTime() -> NodeTime {
+        if wallClock.follow(.present) { publishAnew() }
+        let now: Instant = loop.now
+        return NodeTime(instant: now, unixMilliseconds: wallClock.unixMilliseconds(at: now))
+    }
+
     /// A member as users see it.
     func shown(_ member: Membership.Member) -> Member {
         Member(
@@ -269,9 +275,7 @@ final class NodeLoop {
         let tableVersion = inspect { $0.tableVersion }
         guard tableVersion != publishedTableVersion else { return }
         publishedTableVersion = tableVersion
-        wallClock.follow(
-            WallClockOffset(now: MonotonicClock.now, wallMicroseconds: WallClock.microseconds)
-        )
+        wallClock.follow(.present)
         let context = MemberListing.Context(clock: wallClock.now, zones: zones.version)
         let table: NameMap<Membership.Member> = restarts.directory.byName
         let endings: UInt64 = versionBase &+ inspect { $0.awaitedVersion }

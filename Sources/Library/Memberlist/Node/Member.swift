@@ -226,28 +226,6 @@ extension MemberEvent: CustomStringConvertible {
 
 // MARK: - From the member table
 
-/// Converts moments of the monotonic clock to wall-clock time.
-struct WallClockOffset {
-    let now: Instant
-    let wallMicroseconds: Int64
-
-    func unixMilliseconds(at instant: Instant) -> Int64 {
-        (wallMicroseconds + (instant - now).nanoseconds / 1_000) / 1_000
-    }
-
-    func instant(atUnixMilliseconds time: Int64) -> Instant {
-        now + (.milliseconds(time) - .microseconds(wallMicroseconds))
-    }
-
-    /// Follows a time of day that was set by a second or more.
-    ///
-    /// After less, the same moment would have another time in each snapshot.
-    mutating func follow(_ present: WallClockOffset) {
-        let difference = present.wallMicroseconds / 1_000 - unixMilliseconds(at: present.now)
-        if abs(difference) >= 1_000 { self = present }
-    }
-}
-
 extension Member {
     /// Describes a member of the table.
     ///

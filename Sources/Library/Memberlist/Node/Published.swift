@@ -66,8 +66,8 @@ package final class LatestProbes: Sendable {
 
     private struct State {
         var probes: [String: ProbeResult] = [:]
-        /// When the last direct answer of each member came, in milliseconds since 1970.
-        var answers: [String: Int64] = [:]
+        /// When the last direct answer of each member came.
+        var answers: [String: NodeTime] = [:]
         /// The last round trips to each member, at most `remembered`.
         var roundTrips: [String: [Duration]] = [:]
         var last: UInt64
@@ -82,25 +82,25 @@ package final class LatestProbes: Sendable {
     init(last: UInt64) { state = Mutex(State(last: last)) }
 
     /// Notes that a probe has ended; `roundTrip` is `nil` without a direct answer in time.
-    func add(_ name: String, roundTrip: Duration?, endedAtUnixMilliseconds: Int64) {
+    func add(_ name: String, roundTrip: Duration?, endedAt: NodeTime) {
         state.withLock { state in
             state.last += 1
             state.probes[name] = ProbeResult(
                 number: state.last,
                 name: name,
                 roundTrip: roundTrip,
-                endedAtUnixMilliseconds: endedAtUnixMilliseconds
+                endedAtUnixMilliseconds: endedAt.unixMilliseconds
             )
             guard let roundTrip else { return }
-            state.answers[name] = endedAtUnixMilliseconds
+            state.answers[name] = endedAt
             let recent = state.roundTrips[name, default: []].suffix(Self.remembered - 1)
             state.roundTrips[name] = Array(recent) + [roundTrip]
         }
     }
 
     /// Notes a direct answer that came after the probe's timeout.
-    func addLateAnswer(of name: String, atUnixMilliseconds: Int64) {
-        state.withLock { $0.answers[name] = atUnixMilliseconds }
+    func addLateAnswer(of name: String, at time: NodeTime) {
+        state.withLock { $0.answers[name] = time }
     }
 
     /// Forgets a member that was removed from the table.
@@ -120,9 +120,8 @@ package final class LatestProbes: Sendable {
         return recent.sorted()[recent.count / 2]
     }
 
-    /// When the member last answered a probe directly, in milliseconds since
-    /// 1970-01-01T00:00:00Z; `nil` if it never has.
-    package func lastAnswer(of name: String) -> Int64? { state.withLock { $0.answers[name] } }
+    /// When the member last answered a probe directly; `nil` if it never has.
+    package func lastAnswer(of name: String) -> NodeTime? { state.withLock { $0.answers[name] } }
 
     /// The probes with a higher number than `number`; all of them if `number` is `nil`.
     package func page(after number: UInt64?) -> Page {

@@ -17,7 +17,7 @@ import Testing
             MemberObservation(
                 name: "db-1",
                 address: "10.0.0.7:7946",
-                atUnixMilliseconds: 1_795_341_600_000 + Int64(index) * 1_000,
+                at: NodeTime(1_795_341_600_000 + Int64(index) * 1_000),
                 fact: fact
             )
         }

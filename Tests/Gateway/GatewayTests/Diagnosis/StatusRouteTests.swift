@@ -38,7 +38,7 @@ import Testing
                 let observation = MemberObservation(
                     name: name,
                     address: "127.0.0.1:7947",
-                    atUnixMilliseconds: 1_795_341_600_000,
+                    at: NodeTime(1_795_341_600_000),
                     fact: fact
                 )
                 history.hear(.observed(observation))

@@ -7,7 +7,7 @@ package import Memberlist
 extension EvidenceBody {
     /// Puts an observation into words: a sentence for each thing that was tried or heard.
     package static func describing(_ observation: MemberObservation) -> [EvidenceBody] {
-        let at = Timestamp.rfc3339(unixMilliseconds: observation.atUnixMilliseconds)
+        let at = Timestamp.rfc3339(unixMilliseconds: observation.at.unixMilliseconds)
         return observation.fact.parts.map {
             EvidenceBody(at: at, kind: $0.kind, by: $0.by, result: $0.result, text: $0.text)
         }

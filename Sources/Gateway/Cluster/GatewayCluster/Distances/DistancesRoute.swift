@@ -110,7 +110,7 @@ package struct DistancesRoute: Sendable {
             else {
                 throw .notMeasured(pair.from, pair.to)
             }
-            return RoundTripBody(pair, time, isEstimated: false, at: at)
+            return RoundTripBody(pair, time, isEstimated: false, at: at.unixMilliseconds)
         }
         // Either of the two may be a pingd, and have probed the other.
         for (asked, other) in [(pair.from, pair.to), (pair.to, pair.from)] {

@@ -20,8 +20,8 @@ struct HistoryState: Sendable {
     /// Knows when members last answered, and may be a member of a Serf cluster.
     var node: (any ClusterNode)?
 
-    /// When a member last answered directly, in milliseconds since 1970.
-    func lastAnswer(_ name: String) -> Int64? { node?.latestProbes.lastAnswer(of: name) }
+    /// When a member last answered directly.
+    func lastAnswer(_ name: String) -> NodeTime? { node?.latestProbes.lastAnswer(of: name) }
 
     /// Applies a change of a member to the former members.
     mutating func note(
@@ -46,7 +46,7 @@ struct HistoryState: Sendable {
             return
         case .updated, .suspected, .recovered: return
         }
-        let lastAnswer: Int64? = self.lastAnswer(event.member.name)
+        let lastAnswer: Int64? = self.lastAnswer(event.member.name)?.unixMilliseconds
         former.end(event.member, ending, cause: cause, lastAnswer: lastAnswer, at: now)
         changes += 1
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import Memberlist
 
 /// What this node has observed of each member since the member last answered it directly.
@@ -15,8 +16,8 @@ struct MemberTroubles: Sendable {
     private(set) var observations: [String: [MemberObservation]] = [:]
     private var count = 0
 
-    /// - `lastAnswer`: when the member last answered directly, in milliseconds since 1970.
-    mutating func add(_ new: MemberObservation, lastAnswer: Int64?) {
+    /// - `lastAnswer`: when the member last answered directly.
+    mutating func add(_ new: MemberObservation, lastAnswer: NodeTime?) {
         // Taken out, so that the array is changed in place.
         var known = observations.removeValue(forKey: new.name) ?? []
         count -= known.count
@@ -41,23 +42,23 @@ struct MemberTroubles: Sendable {
     }
 
     /// The observations of a member that are newer than its last direct answer.
-    func of(_ name: String, lastAnswer: Int64?) -> [MemberObservation] {
+    func of(_ name: String, lastAnswer: NodeTime?) -> [MemberObservation] {
         Self.current(observations[name] ?? [], lastAnswer)
     }
 
     static func current(
         _ observations: [MemberObservation],
-        _ lastAnswer: Int64?
+        _ lastAnswer: NodeTime?
     ) -> [MemberObservation] {
         guard let lastAnswer else { return observations }
-        return observations.filter { $0.atUnixMilliseconds > lastAnswer }
+        return observations.filter { $0.at.instant > lastAnswer.instant }
     }
 
     /// Removes half of the members at once, so that the next additions need not search again.
     private mutating func removeOldest() {
-        let times = observations.values.compactMap(\.last?.atUnixMilliseconds).sorted()
+        let times = observations.values.compactMap(\.last?.at.instant).sorted()
         let middle = times[times.count / 2]
-        observations = observations.filter { $0.value.last.map(\.atUnixMilliseconds) ?? 0 > middle }
+        observations = observations.filter { $0.value.last?.at.instant ?? .origin > middle }
         count = observations.values.reduce(0) { $0 + $1.count }
     }
 }
@@ -72,12 +73,7 @@ extension MemberObservation {
     fileprivate func replaced(by update: MissedProbe) -> MemberObservation {
         var probe = update
         probe.isUpdate = false
-        return MemberObservation(
-            name: name,
-            address: address,
-            atUnixMilliseconds: atUnixMilliseconds,
-            fact: .probeMissed(probe)
-        )
+        return MemberObservation(name: name, address: address, at: at, fact: .probeMissed(probe))
     }
 }
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Determinism
 import GatewayCluster
 import Memberlist
+import Reactor
 import Synchronization
 import Wire
 
@@ -14,7 +16,7 @@ final class FormingWatch: Sendable {
         /// Milliseconds since 1970: when the first other member came, and each of the last minute.
         var first: Int64?
         var recent: [MemberName: Int64] = [:]
-        var lastForming: Int64?
+        var lastForming: Instant?
     }
 
     private static let crowd: Int = 32
@@ -23,8 +25,8 @@ final class FormingWatch: Sendable {
 
     private let state = Mutex(State())
 
-    /// When the cluster was last seen to form, in milliseconds since 1970.
-    var lastForming: Int64? { state.withLock(\.lastForming) }
+    /// When the cluster was last seen to form.
+    var lastForming: Instant? { state.withLock(\.lastForming) }
 
     /// `now` is in milliseconds since 1970.
     func isForming(_ roster: MemberSnapshot, at now: Int64) -> Bool {
@@ -41,7 +43,7 @@ final class FormingWatch: Sendable {
             let start: Int64 = max(first + Self.joinTime, now - Self.window)
             state.recent = state.recent.filter { $0.value > start }
             guard state.recent.count > Self.crowd else { return false }
-            state.lastForming = now
+            state.lastForming = MonotonicClock.now
             return true
         }
     }

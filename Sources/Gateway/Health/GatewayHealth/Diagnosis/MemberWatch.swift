@@ -16,10 +16,10 @@ struct MemberWatch: Sendable {
     /// For how long a claim to a member's name counts; it is reported at most once a minute.
     private static let claimMemory: Int64 = 3 * 60_000
     /// For how long silence does not refute that a member's packets arrive.
-    private static let oneWayMemory: Int64 = 60_000
+    private static let oneWayMemory: Duration = .seconds(60)
 
-    /// When a large cluster has finished forming, in milliseconds since 1970.
-    var formedAt: Int64?
+    /// When a large cluster has finished forming.
+    var formedAt: Instant?
 
     private let history: MemberHistory
     private let links: [String: LinkRecord]
@@ -73,7 +73,8 @@ struct MemberWatch: Sendable {
 
     /// When the names that two nodes use were claimed last, in milliseconds since 1970.
     private var claims: [String: Int64] {
-        let recent: [HistoryEntry] = history.conflicts.filter { $0.at >= now - Self.claimMemory }
+        // A claim lies ahead if the time of day was set back.
+        let recent = history.conflicts.filter { abs(now - $0.at) <= Self.claimMemory }
         return Dictionary(recent.map { ($0.member, $0.at) }) { first, _ in first }
     }
 
@@ -120,7 +121,7 @@ struct MemberWatch: Sendable {
             guard let cause, !cause.isHearsay else { return nil }
             // The next probe, which would refute a miss from that load, may be minutes away.
             if cause == .unresponsive, let formedAt,
-                observations.last?.atUnixMilliseconds ?? .max <= formedAt
+                observations.last?.at.instant ?? .distantFuture <= formedAt
             {
                 return nil
             }
@@ -138,7 +139,7 @@ struct MemberWatch: Sendable {
             )
         }
         // Without a record, a trouble began with the first observation of it.
-        let first = start.map(time) ?? observations.first?.atUnixMilliseconds
+        let first = (start ?? observations.first?.at.instant).map(time)
         let changed = member.state == .alive ? nil : member.sinceUnixMilliseconds
         return MemberTrouble(
             name: member.name,
@@ -180,8 +181,8 @@ struct MemberWatch: Sendable {
         by failure: ConnectionFailure?
     ) -> MemberCause? {
         guard let failure else { return observed }
-        let later = time(failure.at) - (observations.last?.atUnixMilliseconds ?? 0)
-        guard later > 0 || observed?.isHearsay != false else { return observed }
+        let later = failure.at - (observations.last?.at.instant ?? .origin)
+        guard later > .zero || observed?.isHearsay != false else { return observed }
         if observed == .oneWay, later < Self.oneWayMemory { return observed }
         switch failure.result {
         case .refused: return .processEnded
