@@ -17,7 +17,9 @@ from stack.checker import Request
 from stack.hosts import SITE, Host
 
 REQUESTS_A_SECOND, SHARE_OF_ORDERS, SHARE_OF_HTTP2 = 12, 0.25, 0.25
-CHECK_SECONDS, CONNECT_SECONDS, RESPONSE_SECONDS = 1, 3, 60
+CHECK_SECONDS, CONNECT_SECONDS = 1, 3
+# An order at a frozen shop gets its 504 after proxy-timeout, a minute, and at most 5 s more.
+RESPONSE_SECONDS = 70
 NO_RESPONSE = (OSError, http.client.HTTPException)
 
 
