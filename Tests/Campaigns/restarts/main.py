@@ -16,8 +16,8 @@ def run(options: argparse.Namespace) -> None:
     names = chosen(options.only, (one.__name__ for one in SCENARIOS + WITH_RELEASE))
     possible = SCENARIOS + WITH_RELEASE if options.upgrade_from else SCENARIOS
     scenarios = [one for one in possible if not names or one.__name__ in names]
-    for name in set(names) - {one.__name__ for one in possible}:
-        sys.exit(f"soak: {name} needs --upgrade-from")
+    if impossible := set(names) - {one.__name__ for one in possible}:
+        sys.exit(f"soak: {min(impossible)} needs --upgrade-from")
     with machine() as one:
         one.boot(options.programs, options.upgrade_from)
         prepare(one)
