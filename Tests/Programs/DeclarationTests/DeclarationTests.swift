@@ -18,13 +18,14 @@ extension OptionGroup: Group {
 
 /// ArgumentParser's own check of names and arguments, which the scripts' build leaves out.
 @Suite(.scoped) struct DeclarationTests {
-    private struct Twice: ParsableArguments {
+    private struct Twice: ParsableCommand {
         @Option(name: .customLong("url")) var one: String?
         @Option(name: .customLong("url")) var other: String?
     }
 
+    /// The mistake is not in an option group: with DEBUG, making a wrong one ends the process.
     private struct Planted: ParsableCommand {
-        @OptionGroup var twice: Twice
+        static let configuration = CommandConfiguration(subcommands: [Twice.self])
     }
 
     private static func mistakes(in type: any ParsableArguments.Type) -> [String] {
