@@ -15,6 +15,9 @@ import Testing
         return Array(repeatElement(period, count: 120).joined())
     }()
 
+    /// Makes those bytes before any request waits for them; a sanitizer can take a minute for it.
+    init() { _ = Self.large }
+
     private func node(_ service: String, _ options: [String] = []) throws -> NodeProcess {
         let node = try NodeProcess(
             "node",
