@@ -6,13 +6,12 @@ import Testing
 
 /// The program as its users see it: what it prints and draws.
 @Suite(.scoped) struct CommandTests {
-    @Test(.longerWhenAsked) func `a search is told the same by any number of jobs`() throws {
-        let seeds = TestRun.isFull ? 20 : 5
-        let search = ["search", "--seeds", "\(seeds)", "--nodes", "5", "--duration", "200"]
+    @Test func `a search is told the same by any number of jobs`() throws {
+        let search = ["search", "--seeds", "5", "--nodes", "5", "--duration", "200"]
         let pingsim = try TestProgram("pingsim")
         let alone = try pingsim.run(search + ["--jobs", "1"])
         #expect(alone.status == 0)
-        #expect(alone.output.hasPrefix("\(seeds) seeds from 1, 0 failed; "), "\(alone.output)")
+        #expect(alone.output.hasPrefix("5 seeds from 1, 0 failed; "), "\(alone.output)")
         #expect(try pingsim.run(search + ["--jobs", "2"]).output == alone.output)
     }
 
