@@ -78,7 +78,9 @@ import Testing
     @Test func `two holders that retire together hand all jobs over, whatever the grace`() throws {
         let arguments = ["--leave-on-stop", "--shutdown-timeout", "1ms"]
         let cluster = try QueueCluster(holders: 4, arguments)
-        let body = #"{"text":"\#(String(repeating: "x", count: 200_000))"}"#
+        // Under a sanitizer, copying megabytes can take so long that the handover seems to stall.
+        let size = ProcessInfo.processInfo.environment["TSAN_OPTIONS"] == nil ? 200_000 : 10_000
+        let body = #"{"text":"\#(String(repeating: "x", count: size))"}"#
         for _ in 1...30 {
             #expect(try cluster.front.ask("POST /queues/q/jobs", body: body).status < 300)
         }
