@@ -78,9 +78,8 @@ import Testing
     @Test func `two holders that retire together hand all jobs over, whatever the grace`() throws {
         let arguments = ["--leave-on-stop", "--shutdown-timeout", "1ms"]
         let cluster = try QueueCluster(holders: 4, arguments)
-        // Under a sanitizer, copying megabytes can take so long that the handover seems to stall.
-        let size = ProcessInfo.processInfo.environment["TSAN_OPTIONS"] == nil ? 200_000 : 10_000
-        let body = #"{"text":"\#(String(repeating: "x", count: size))"}"#
+        // Together they are more than the 1 MiB that one call between holders carries.
+        let body = #"{"text":"\#(String(repeating: "x", count: 40_000))"}"#
         for _ in 1...30 {
             #expect(try cluster.front.ask("POST /queues/q/jobs", body: body).status < 300)
         }
