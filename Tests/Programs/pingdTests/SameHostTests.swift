@@ -12,11 +12,9 @@ import Testing
     /// Bytes in which a lost, repeated or misplaced piece shows.
     private static let large: [UInt8] = {
         let period: [UInt8] = (0..<100_003).map { UInt8(truncatingIfNeeded: $0 &* 7 ^ $0 >> 8) }
-        return Array(repeatElement(period, count: 120).joined())
+        // `joined()` would go byte by byte, which takes up to a minute under a sanitizer.
+        return repeatElement(period, count: 120).reduce(into: [], +=)
     }()
-
-    /// Makes those bytes before any request waits for them; a sanitizer can take a minute for it.
-    init() { _ = Self.large }
 
     private func node(_ service: String, _ options: [String] = []) throws -> NodeProcess {
         let node = try NodeProcess(
