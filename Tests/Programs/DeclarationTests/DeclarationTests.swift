@@ -23,9 +23,12 @@ extension OptionGroup: Group {
         @Option(name: .customLong("url")) var other: String?
     }
 
-    /// The mistake is not in an option group: with DEBUG, making a wrong one ends the process.
-    private struct Planted: ParsableCommand {
+    private struct WithSubcommand: ParsableCommand {
         static let configuration = CommandConfiguration(subcommands: [Twice.self])
+    }
+
+    private struct WithGroup: ParsableCommand {
+        @OptionGroup var twice: Twice
     }
 
     private static func mistakes(in type: any ParsableArguments.Type) -> [String] {
@@ -45,6 +48,10 @@ extension OptionGroup: Group {
     }
 
     @Test func `a name that is declared twice is found`() {
-        #expect(Self.mistakes(in: Planted.self).joined().contains("--url"))
+        #expect(Self.mistakes(in: WithSubcommand.self).joined().contains("--url"))
+        // With DEBUG, making a wrong group ends the process.
+        #if !DEBUG
+            #expect(Self.mistakes(in: WithGroup.self).joined().contains("--url"))
+        #endif
     }
 }
