@@ -154,7 +154,7 @@ extension JSONWriter {
     package mutating func member(_ name: StaticString, ifUTF8 text: ArraySlice<UInt8>) {
         guard text.withUnsafeBufferPointer(JSONReader.isUTF8) else { return }
         key(name)
-        text.withUnsafeBufferPointer { JSONEscaping.required.append(utf8: $0, to: &bytes) }
+        JSONEscaping.required.append(utf8: text.span, to: &bytes)
         commaDue = true
     }
 
@@ -203,127 +203,5 @@ extension JSONWriter {
         guard let value else { return }
         key(name)
         decimal(value)
-    }
-}
-
-/// The characters that are escaped in strings.
-package enum JSONEscaping: Sendable {
-    /// Those of RFC 8259 §7, and DEL, which could control a terminal.
-    case required
-    /// Those of Go's encoding/json: also `<`, `>`, `&`, U+2028 and U+2029, but not DEL.
-    case asGo
-
-    /// Appends `text` in quotation marks.
-    package func append(_ text: String, to bytes: inout [UInt8]) {
-        var text: String = text
-        text.withUTF8 { append(utf8: $0, to: &bytes) }
-    }
-
-    /// Appends valid UTF-8 in quotation marks; the runs between escapes are copied whole.
-    func append(utf8 text: UnsafeBufferPointer<UInt8>, to bytes: inout [UInt8]) {
-        bytes.append(UInt8(ascii: "\""))
-        var start: Int = 0
-        var index: Int = 0
-        while index < text.count {
-            if self == .required, index &+ 8 <= text.count,
-                Self.isPlain(text.span.load(UInt64.self, at: index))
-            {
-                index &+= 8
-                continue
-            }
-            guard !isPlain(text[index]) else {
-                index &+= 1
-                continue
-            }
-            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: text[start..<index]))
-            if text[index] < 0x80 {
-                append(Unicode.Scalar(text[index]), to: &bytes)
-                index += 1
-            } else {
-                // Only 0xE2 comes here, which begins a character of three bytes.
-                let character = String(decoding: text[index..<index + 3], as: UTF8.self)
-                for scalar in character.unicodeScalars { append(scalar, to: &bytes) }
-                index += 3
-            }
-            start = index
-        }
-        bytes.append(contentsOf: UnsafeBufferPointer(rebasing: text[start...]))
-        bytes.append(UInt8(ascii: "\""))
-    }
-
-    /// Calls `body` with the bytes of `text` in a JSON string, without the quotation marks.
-    package func withContent(
-        of text: borrowing Span<UInt8>,
-        _ body: (borrowing Span<UInt8>) -> Void
-    ) {
-        guard !isPlain(text) else { return body(text) }
-        var quoted: [UInt8] = []
-        text.withUnsafeBufferPointer { append(utf8: $0, to: &quoted) }
-        body(quoted.span.extracting(1..<quoted.count - 1))
-    }
-
-    @inline(__always)
-    fileprivate func isPlain(_ text: borrowing Span<UInt8>) -> Bool {
-        var index: Int = 0
-        if self == .required {
-            index = text.scanWords(from: 0, to: text.count) { !Self.isPlain($0) }
-        }
-        while index < text.count, isPlain(text[index]) { index += 1 }
-        return index == text.count
-    }
-
-    /// Whether eight bytes need no `required` escape.
-    @inline(__always)
-    private static func isPlain(_ word: UInt64) -> Bool {
-        word.marks(below: 0x20) | word.marks(of: 0x7F) | word.marks(of: UInt8(ascii: "\""))
-            | word.marks(of: UInt8(ascii: "\\")) == 0
-    }
-
-    /// Whether a byte of UTF-8 is never part of an escaped character.
-    private func isPlain(_ byte: UInt8) -> Bool {
-        switch byte {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"): true
-        case 0x00..<0x20, UInt8(ascii: "\""), UInt8(ascii: "\\"): false
-        case 0x7F: self == .asGo
-        // U+2028 and U+2029 begin with 0xE2.
-        case UInt8(ascii: "<"), UInt8(ascii: ">"), UInt8(ascii: "&"), 0xE2: self == .required
-        default: true
-        }
-    }
-
-    private func append(_ scalar: Unicode.Scalar, to bytes: inout [UInt8]) {
-        let letter: Unicode.Scalar
-        switch scalar {
-        case "\"", "\\": letter = scalar
-        case "\u{8}": letter = "b"
-        case "\u{C}": letter = "f"
-        case "\n": letter = "n"
-        case "\r": letter = "r"
-        case "\t": letter = "t"
-        default:
-            guard isNumbered(scalar) else { return bytes.append(contentsOf: scalar.utf8) }
-            return appendNumber(of: scalar, to: &bytes)
-        }
-        bytes.append(UInt8(ascii: "\\"))
-        bytes.append(UInt8(ascii: letter))
-    }
-
-    /// Whether a character without a short escape is escaped by its number.
-    private func isNumbered(_ scalar: Unicode.Scalar) -> Bool {
-        switch scalar {
-        case "\0"..<" ": true
-        case "\u{7F}": self == .required
-        case "<", ">", "&", "\u{2028}", "\u{2029}": self == .asGo
-        default: false
-        }
-    }
-
-    /// Appends `\uXXXX`, in lower case.
-    private func appendNumber(of scalar: Unicode.Scalar, to bytes: inout [UInt8]) {
-        bytes += [UInt8(ascii: "\\"), UInt8(ascii: "u")]
-        for shift in [12, 8, 4, 0] as [UInt32] {
-            let digit = UInt8(truncatingIfNeeded: scalar.value >> shift & 0xF)
-            bytes.append(digit < 10 ? 0x30 + digit : 0x57 + digit)
-        }
     }
 }
