@@ -30,7 +30,9 @@ package struct PingPongMessage: Equatable, Sendable {
 
     /// Copies only what may be a message of the game.
     package init?(content: ArraySlice<UInt8>) {
-        guard Self.beginsLikeObject(content.span) else { return nil }
+        guard Self.beginsLikeObject(content.span), Self.mayHaveName(content.span) else {
+            return nil
+        }
         self.init(payload: Array(content))
     }
 
@@ -69,19 +71,16 @@ package struct PingPongMessage: Equatable, Sendable {
         return payload[first] == UInt8(ascii: "{")
     }
 
-    /// Whether a string has an escape, or ends like `key` or `value`; most JSON is not parsed then.
+    /// Whether the first name has an escape, or ends like `key` or `value`.
+    ///
+    /// An object with any other name is an application's, so most JSON is not parsed.
     private static func mayHaveName(_ payload: borrowing Span<UInt8>) -> Bool {
-        var index: Int = 2
-        while true {
-            index = payload.firstQuoteOrBackslash(from: index)
-            guard index < payload.count else { return false }
-            let end: UInt16 = payload.load(UInt16.self, at: index - 2).bigEndian | 0x2020
-            // "ey" and "ue"
-            if end == 0x6579 || end == 0x7565 || payload[index] == UInt8(ascii: "\\") {
-                return true
-            }
-            index += 1
-        }
+        let opening: Int = payload.firstQuoteOrBackslash(from: 1)
+        let index: Int = payload.firstQuoteOrBackslash(from: opening + 1)
+        guard index < payload.count else { return false }
+        let end: UInt16 = payload.load(UInt16.self, at: index - 2).bigEndian | 0x2020
+        // "ey" and "ue"
+        return end == 0x6579 || end == 0x7565 || payload[index] == UInt8(ascii: "\\")
     }
 
     /// Reads exactly what `encoded` writes for a plain key, in a fifth of the time of a parser.

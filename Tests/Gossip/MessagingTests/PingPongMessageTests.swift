@@ -27,6 +27,7 @@ import Testing
             }
             let parsed = PingPongMessage(payload: Array(prefix.utf8) + bytes.dropFirst())
             #expect(PingPongMessage(payload: bytes) == parsed, "\(bytes)")
+            #expect(PingPongMessage(content: ([0] + bytes).dropFirst()) == parsed, "\(bytes)")
             if parsed == nil { counts.others += 1 } else { counts.games += 1 }
         }
         #expect(counts.games > 1_000 && counts.others > 1_000)
@@ -38,6 +39,7 @@ import Testing
         (" {\"KEY\" : \"a\" ,\r\n\t\"vAlUe\" : 1 } ", "a", 1),
         ("{\"\u{212A}ey\":\"kelvin\",\"value\":2}", "kelvin", 2),
         (#"{"key":"ping"}"#, "ping", 0),
+        (#"{"\u006bey":"a","value":3}"#, "a", 3),
         (#"{"key":"a","value":18446744073709551615}"#, "a", .max),
         (#"{"key":"a","key":"b","value":1,"value":2}"#, "b", 2),
         (#"{"key":"a","value":1,"value":null}"#, "a", 1),
@@ -48,6 +50,7 @@ import Testing
     func `what a Go peer accepts is a message`(text: String, key: String, value: UInt64) {
         let expected = PingPongMessage(key: key, value: value)
         #expect(PingPongMessage(payload: Array(text.utf8)) == expected)
+        #expect(PingPongMessage(content: ArraySlice(text.utf8)) == expected)
     }
 
     @Test func `broken UTF-8 in a key is repaired as a Go peer repairs it`() {
