@@ -34,6 +34,11 @@ struct PathPattern: Equatable, Sendable {
         }
     }
 
+    /// The first segment; `nil` if it is a parameter.
+    fileprivate var firstLiteral: String? {
+        if case .literal(let literal) = segments.first { literal } else { nil }
+    }
+
     /// A segment of a request's path.
     struct Part {
         /// The percent-encoded segment.
@@ -63,10 +68,14 @@ struct PathPattern: Equatable, Sendable {
         guard path.count == segments.count || (hasRest && path.count > segments.count) else {
             return nil
         }
+        // Literals come first, so that a pattern that does not match allocates nothing.
+        for case (let index, .literal(let literal)) in segments.enumerated() {
+            guard path[index].text == literal else { return nil }
+        }
         var parameters: [String: String] = [:]
         for (index, segment) in segments.enumerated() {
             switch segment {
-            case .literal(let literal): guard path[index].text == literal else { return nil }
+            case .literal: break
             case .parameter(let name):
                 guard let text = path[index].text, !text.isEmpty else { return nil }
                 parameters[name] = text
@@ -75,6 +84,30 @@ struct PathPattern: Equatable, Sendable {
             }
         }
         return parameters
+    }
+}
+
+/// Finds patterns by the first segment of a path, so that a router tries only a few.
+struct PatternIndex: Sendable {
+    /// The positions of the patterns that accept each first segment, in ascending order.
+    private var byFirstSegment: [String: [Int]] = [:]
+    /// The positions of the patterns that begin with a parameter.
+    private var forAnySegment: [Int] = []
+
+    init(_ patterns: [PathPattern]) {
+        for (position, pattern) in patterns.enumerated() {
+            if let literal = pattern.firstLiteral {
+                byFirstSegment[literal, default: forAnySegment].append(position)
+            } else {
+                forAnySegment.append(position)
+                byFirstSegment = byFirstSegment.mapValues { $0 + [position] }
+            }
+        }
+    }
+
+    /// The positions of the patterns to try, in ascending order.
+    func candidates(for path: [PathPattern.Part]) -> [Int] {
+        path.first?.text.flatMap { byFirstSegment[$0] } ?? forAnySegment
     }
 }
 

@@ -10,6 +10,7 @@ package import HTTP1
 package struct Router: Sendable {
     private var exact: [String: Route] = [:]
     private var patterns: [(pattern: PathPattern, route: Route)] = []
+    private var patternIndex = PatternIndex([])
     private var byHost: (match: HostMatch, route: Route)?
     /// See `onEverything`.
     private(set) var sole: SoleHandler?
@@ -114,6 +115,7 @@ package struct Router: Sendable {
         // Literal paths are patterns too: a percent-encoded path is not found in the dictionary.
         if !patterns.contains(where: { $0.pattern == parsed }) {
             patterns.insert((parsed, new), at: parsed.isLiteral ? 0 : patterns.count)
+            patternIndex = PatternIndex(patterns.map(\.pattern))
         }
         for index in patterns.indices where patterns[index].pattern == parsed {
             change(&patterns[index].route)
@@ -141,7 +143,7 @@ package struct Router: Sendable {
             return RouteMatch(route: Self.unmatched, action: .options(allow: everyMethod))
         }
         let parts = PathPattern.parts(of: rawPath)
-        for index in patterns.indices {
+        for index in patternIndex.candidates(for: parts) {
             guard let parameters = patterns[index].pattern.match(parts) else { continue }
             return patterns[index].route.match(method, parameters)
         }
