@@ -151,7 +151,7 @@ ROWS = [
         Row(f"CPU of both nodes for a line with {title}", "batches", f"delivered-{shape}-cpu",
             "us", "nats", "read-cpu"),
     ]),
-    Row("batches, read from memory", "batches", "read-rate", "", "nats"),
+    Row("batches, read from memory", "batches", "read-rate", "", "nats", ratio_at_least=0.6),
     Row("batches, consumed (other: one a request)", "batches", "consumed-rate", "", "pingd",
         "single-rate", ratio_at_least=5),
     Row("batches, consumed (NATS: no fsync)", "batches", "consumed-rate", "", "nats",
