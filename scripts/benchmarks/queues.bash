@@ -178,6 +178,11 @@ measure_queue-disk() {
         unshare --net --mount python3 -B scripts/benchmarks/sick.py "$pingd"
 }
 
+measure_queue-restart() {
+    require_pingctl queue-restart
+    python3 -B scripts/benchmarks/holder_restart.py "$pingd" "$finished_keys"
+}
+
 # store_and_drain JOBS QUEUES BATCH: the memory is the most that a node has after either step.
 store_and_drain() {
     local mode before pid

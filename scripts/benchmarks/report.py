@@ -183,6 +183,13 @@ ROWS = [
         at_most=3, ratio_at_most=1),
     Row("first holder's disk hangs, until jobs flow", "queue-disk", "hang-gap", "s", at_most=10),
     Row("first holder's disk fills, until jobs flow", "queue-disk", "full-gap", "s", at_most=10),
+    Row("holder restarts, a round in the slowest second (other: usual)", "queue-restart", "stretch",
+        "ms", "pingd", "usual", ratio_at_most=3),
+    Row("the same without a restart (other: usual)", "queue-restart", "stretch-before", "ms",
+        "pingd", "usual"),
+    Row("holder restarts, the slowest round (other: before)", "queue-restart", "round", "ms",
+        "pingd", "round-before"),
+    Row("holder restarts, until all is well", "queue-restart", "well", "s", at_most=20),
     *(Row(f"{size}, {title}", measurement, what, unit, "tenth", ratio_at_most=1.5)
       for measurement, size in [("queue-depth", "1,000,000 jobs"), ("queue-count", "1,000 queues")]
       for title, what, unit in [("CPU to add a job", "store-cpu", "us"),
