@@ -1,18 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Counts what a recipient with a journal takes for a message of 200 bytes, and for its reading."""
+"""Counts what a recipient with a journal takes for 181 bytes of JSON, and for their reading."""
 
 import contextlib
 import functools
-import os
+import itertools
 
-from counted_messages import post
+from counted_messages import order, post
 from counting import Nodes
 from lab.workspace import workspace
 
 TITLES: dict[str, str] = {
-    "stored": "a message alone, at a journal",
+    "stored": "a JSON message alone, at a journal",
     "stored-batch": "the same in batches",
-    "read": "a message read in pages",
+    "read": "a JSON message read in pages",
     "read-older": "the same from the journal's file",
 }
 PAGE: int = 1000
@@ -24,12 +24,12 @@ def count(program: str) -> dict[str, int]:
     with workspace("bench") as space:
         nodes = Nodes(space, program, 2, has_disks=True, options=("--http-threads=1",))
         recipient, sender = nodes.all
+        numbers = itertools.count()
         with contextlib.closing(sender.connect()) as link:
 
             def send(requests: int, size: int) -> int:
                 for _ in range(requests):
-                    post(link, [{"to": "node0", "text": os.urandom(100).hex()}
-                                for _ in range(size)])
+                    post(link, [{"to": "node0", "json": order(next(numbers))} for _ in range(size)])
                 return nodes.count()[0] // (requests * size)
 
             send(11, PAGE)

@@ -9,6 +9,7 @@ import json
 from dataclasses import dataclass
 from typing import Any
 
+from counted_messages import order
 from counting import Nodes
 from lab.workspace import workspace
 
@@ -24,13 +25,17 @@ class Load:
     size: int = 1
     clients: int = 1
     has_keys: bool = False
+    is_json: bool = False
 
 
 LOADS: dict[str, Load] = {
-    "batches": Load("a job in batches", rounds=6, size=1000),
-    "keys": Load("the same with idempotency keys", rounds=6, size=1000, has_keys=True),
+    "batches": Load("a job of text in batches", rounds=6, size=1000),
+    "keys": Load("JSON jobs in batches with keys", rounds=6, size=1000, has_keys=True,
+                 is_json=True),
     "crowd": Load("one job a request, 63 clients", rounds=9, clients=63),
-    "alone": Load("one job a request, alone", rounds=90),
+    "crowd-keys": Load("the same with JSON and keys", rounds=9, clients=63, has_keys=True,
+                       is_json=True),
+    "alone": Load("a job with JSON and a key, alone", rounds=90, has_keys=True, is_json=True),
 }
 
 
@@ -54,12 +59,19 @@ class Client:
         return body
 
 
+def line(load: Load, number: int, client: int, job: int) -> str:
+    """A job of the round `number`, with 181 bytes of JSON, or 80 to 120 bytes of text."""
+    if load.is_json:
+        payload = order((number * load.clients + client) * load.size + job)
+        return json.dumps({"json": payload}, separators=(",", ":"))
+    return json.dumps({"text": f"{number} {client} {job} ".ljust(80 + job % 41, "x")})
+
+
 def work(load: Load, ports: list[int], number: int) -> None:
-    """One round, with payloads of 80 to 120 bytes."""
+    """One round, in which all payloads differ."""
     clients = [Client(ports[(number + index) % NODES]) for index in range(load.clients)]
     for index, client in enumerate(clients):
-        texts = (f"{number} {index} {job} ".ljust(80 + job % 41, "x") for job in range(load.size))
-        lines = "\n".join(json.dumps({"text": text}) for text in texts)
+        lines = "\n".join(line(load, number, index, job) for job in range(load.size))
         client.post("jobs", lines, f"{number}-{index}" if load.has_keys else None)
     for client in clients:
         client.answer()

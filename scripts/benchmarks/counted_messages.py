@@ -35,6 +35,14 @@ LOADS: dict[str, Load] = {
 }
 
 
+def order(number: int) -> dict[str, object]:
+    """An application's JSON of 181 bytes, whose quotation marks need escapes in a page."""
+    return {"event": "order.paid", "order": 100_000 + number, "customer": f"c-{number:06}",
+            "currency": "EUR", "total": 4990,
+            "items": [{"sku": "A-1001", "count": 2}, {"sku": "B-2002", "count": 1}],
+            "at": "2027-01-04T05:48:32Z"}
+
+
 def post(link: http.client.HTTPConnection, messages: list[Message]) -> None:
     kind = "json" if len(messages) == 1 else "x-ndjson"
     if len(messages) == 1:
