@@ -9,6 +9,9 @@ import Synchronization
 ///
 /// The rest of the journal calls SQLite through this class alone. One thread uses it at a time.
 final class Connection {
+    /// SQLite's statistics of its memory take a lock for each allocation, a tenth of its work.
+    private static let setUp: Int32 = csqlite_stop_memory_statistics()
+
     /// `nil` after `close`.
     private var handle: OpaquePointer?
     private var statements: [StatementText: OpaquePointer] = [:]
@@ -24,6 +27,7 @@ final class Connection {
         isReadOnly: Bool = false,
         isURI: Bool = false
     ) throws(StorageFailure) {
+        _ = Self.setUp
         let mode: Int32 = isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE
         let flags: Int32 = mode | SQLITE_OPEN_NOMUTEX | (isURI ? SQLITE_OPEN_URI : 0)
         let code = sqlite3_open_v2(path, &handle, flags, nil)
