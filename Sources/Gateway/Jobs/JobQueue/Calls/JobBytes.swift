@@ -35,12 +35,18 @@ struct JobWriter {
 
     /// Seven bits in each byte, the lowest first; the highest bit says that more follow.
     mutating func add(_ number: UInt64) {
-        var rest = number
-        while rest >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
+        guard number >= 0x80 else { return bytes.append(UInt8(truncatingIfNeeded: number)) }
+        // A time has eight bytes, and an append for each costs three times as much.
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 10) { digits in
+            var (rest, last): (UInt64, Int) = (number, 0)
+            while rest >= 0x80 {
+                digits[last] = UInt8(truncatingIfNeeded: rest) | 0x80
+                rest >>= 7
+                last += 1
+            }
+            digits[last] = UInt8(truncatingIfNeeded: rest)
+            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: digits[...last]))
         }
-        bytes.append(UInt8(rest))
     }
 
     mutating func add(_ count: Int) { add(UInt64(count)) }
@@ -86,7 +92,7 @@ struct JobReader {
     /// Above every count and version, and so far below the end of `Int` that no sum can trap.
     private static let numberLimit: UInt64 = 1 << 48
 
-    private var rest: UnsafeRawBufferPointer.SubSequence
+    private var rest: UnsafeRawBufferPointer
     private var isValid: Bool = true
     private(set) var form: JobForm = .first
 
@@ -96,7 +102,7 @@ struct JobReader {
     static func whole<Value>(_ bytes: UnsafeRawBufferPointer, _ read: (inout Self) -> Value?)
         -> Value?
     {
-        var reader = JobReader(rest: bytes[...])
+        var reader = JobReader(rest: bytes)
         let value = read(&reader)
         return reader.isValid && reader.rest.isEmpty ? value : nil
     }
@@ -117,16 +123,18 @@ struct JobReader {
     /// Marks the bytes as malformed, and returns its argument.
     mutating func fail<Value>(with value: Value) -> Value {
         isValid = false
-        rest = rest.suffix(0)
+        rest = UnsafeRawBufferPointer(start: nil, count: 0)
         return value
     }
 
     mutating func number() -> UInt64 {
         var number: UInt64 = 0
-        for shift in stride(from: 0, to: 64, by: 7) {
-            guard let byte = rest.popFirst() else { break }
-            number |= UInt64(byte & 0x7F) << shift
-            if byte < 0x80 { return number }
+        for index in 0..<min(10, rest.count) {
+            let byte: UInt8 = rest[index]
+            number |= UInt64(byte & 0x7F) &<< (7 &* index)
+            guard byte < 0x80 else { continue }
+            _ = take(index + 1)
+            return number
         }
         return fail(with: 0)
     }
@@ -147,8 +155,9 @@ struct JobReader {
 
     private mutating func take(_ count: Int) -> UnsafeRawBufferPointer {
         guard count <= rest.count else { return fail(with: .init(start: nil, count: 0)) }
-        defer { rest = rest.dropFirst(count) }
-        return UnsafeRawBufferPointer(rebasing: rest.prefix(count))
+        let start: UnsafeRawPointer? = rest.baseAddress
+        rest = UnsafeRawBufferPointer(start: start?.advanced(by: count), count: rest.count - count)
+        return UnsafeRawBufferPointer(start: start, count: count)
     }
 
     mutating func checksum() -> UInt32 { take(4).reduce(0) { $0 << 8 | UInt32($1) } }

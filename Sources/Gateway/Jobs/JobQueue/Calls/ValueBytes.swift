@@ -250,6 +250,7 @@ extension JobReader {
 /// The column `record` of the journal's table `job`; format 6 ends after the copies.
 extension JobRecord {
     package var bytes: [UInt8] {
+        let job: Job = job
         var writer = JobWriter(capacity: 192)
         writer.add(firstPartOf: job, as: job.phase)
         writer.add(optional: endedAt) { $0.add($1) }
