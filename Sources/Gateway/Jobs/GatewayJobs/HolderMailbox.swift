@@ -33,6 +33,8 @@ struct HolderMailbox: Sendable {
     /// True also while that is not known.
     var hasJobs: Bool = true
     var isRetired: Bool = false
+    /// Whether the journal still reads all jobs after the start; a million keys take seconds.
+    var isCounting: Bool = true
     /// Whether the last transaction has failed for lack of room.
     var isDiskFull: Bool = false
     private var inputs: Deque<Holder.Input> = []

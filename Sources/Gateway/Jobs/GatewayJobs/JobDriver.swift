@@ -62,6 +62,10 @@ final class JobDriver: Sendable {
         mailbox = Mutex(HolderMailbox(run: run))
         // The file never shrinks, so a disk that jobs have once filled would seem full for good.
         store = JobStore(journal, exactRoomBelow: 2 * Holder.callBytes)
+        Task { [self] in
+            try? await store.read { _, _, _ in }
+            mailbox.withLock { $0.isCounting = false }
+        }
     }
 
     var trouble: DiskHealth.Trouble? { mailbox.withLock(\.health.trouble) }
@@ -72,6 +76,8 @@ final class JobDriver: Sendable {
     func ask(_ request: QueueRequest, for caller: String? = nil) async -> QueueReply {
         let (isStopped, isFull) = mailbox.withLock { ($0.health.isStopped, $0.isDiskFull) }
         guard let view = directory.view else { return .later }
+        // The other holder serves meanwhile.
+        if view.otherHolders > 0, mailbox.withLock(\.isCounting) { return .later }
         if isStopped {
             // Only the last holder is waited for; it can still read, and need not let senders wait.
             guard isFull, view.otherHolders == 0 else { return .later }
@@ -106,7 +112,7 @@ final class JobDriver: Sendable {
     /// Serves the method `pingd.job-sync`.
     func answer(_ body: [UInt8], _ request: CallRequest) async throws(CallError) -> [UInt8] {
         guard let call = JobSyncCall.read(body) else { throw .failed("The request is malformed.") }
-        guard directory.view != nil, !mailbox.withLock(\.isRetired),
+        guard directory.view != nil, !mailbox.withLock({ $0.isRetired || $0.isCounting }),
             case .answer(let reply, _) = await output(for: { .call(call, from: request.caller, $0) }
             )
         else { throw .busy }
