@@ -16,6 +16,8 @@ final class Holders {
     var frozen: Set<String> = []
     /// After so many further calls, a member is silent.
     var callsLeft: [String: Int] = [:]
+    /// The jobs in each call that has arrived.
+    var calls: [[Job]] = []
     private(set) var damaged: [Job.ID] = []
     private(set) var higherRuns: [String: UInt64] = [:]
     private var held: [(call: JobSyncCall, from: String, to: String)] = []
@@ -114,6 +116,7 @@ final class Holders {
         if callsLeft[member] == 0 { silent.insert(member) }
         callsLeft[member]? -= 1
         let received = silent.contains(member) ? nil : JobSyncCall.read(call.bytes)
+        if let received { calls.append(received.entries.map(\.job)) }
         let reply = received.flatMap { step(member, .call($0, from: name, 0)) }
         step(name, .reply(reply, from: member))
     }

@@ -37,6 +37,7 @@ extension JournalStore {
 
     private static let used = "SELECT payload_number FROM job WHERE payload_number IS NOT NULL"
     private static let ids = JobSeries(5, count: 40)
+    private static let keyedIDs = JobSeries(1 << 127 | 7 << 64 | 9 << 40 | 5, count: 40)
 
     /// The answers of a table to all queries.
     private struct Answers: Equatable {
@@ -45,14 +46,33 @@ extension JournalStore {
         var times: [Instant?] = []
         var counts: [Int] = []
         var sums: [[String: Int]] = []
+        var lastOfKey: Job.ID?
 
         init<Table: JobTable>(of table: inout Table, at now: Instant) throws(Table.Failure) {
-            let all = try table.records(after: nil, limit: 999).flatMap(\.singles)
-            records = [all.sorted { $0.job.id < $1.job.id }]
+            let limit = PageLimit(jobs: 30, rows: 1)
+            var all: [JobRecord] = []
+            var last: Job.ID?
+            repeat {
+                let page = try table.jobs(after: last, limit)
+                all += page.records
+                last = page.last
+            } while last != nil
+            counts = [all.count { $0.remembersKey }]
+            var position: JobPosition? = .first
+            while let after = position {
+                let page = try table.keys(after: after, limit)
+                all += page.records
+                position = page.last
+            }
+            counts += [all.filter(\.remembersKey).jobCount, table.tally.keys.count]
+            lastOfKey = try table.lastID(withKeyOf: keyedIDs.start)
+            records = [all.flatMap(\.singles).sorted { $0.job.id < $1.job.id }]
             for record in records[0] {
                 payloads.append(try table.contents(record.ids).filter { $0 != nil })
             }
-            for id in ids.ids { records.append(try table.record(JobSeries(id)).map { [$0] } ?? []) }
+            for id in ids.ids + keyedIDs.ids {
+                records.append(try table.record(JobSeries(id)).map { [$0] } ?? [])
+            }
             for (queue, member) in [("p", "a"), ("p", "b"), ("q", "a"), ("q", "b")] {
                 records.append(try table.due(in: queue, of: member, by: now, limit: 3))
                 var range = JobRange()
@@ -86,6 +106,7 @@ extension JournalStore {
 
     private static func change(_ chance: inout SplitMix64) -> Change {
         func one<Value>(of values: Value...) -> Value { values[chance.index(below: values.count)] }
+        let ids = one(of: ids, keyedIDs)
         let first = chance.index(below: ids.count)
         // A made-up token of another queue leaves a tombstone amid the others.
         let isForeign = chance.index(below: 10) == 0
@@ -244,6 +265,34 @@ extension JournalStore {
                 return try rows.records(after: nil, limit: 9).map { $0.job.id & 7 }
             }
             #expect(left == [0, 1, 4, 5])
+        }
+    }
+
+    @Test func `a page of a walk takes no more work beside ten times as many keys`() async throws {
+        try await Folder().once { journal in
+            let store = JobStore(journal)
+            var steps: [Int] = []
+            for numbers: Range<Job.ID> in [0..<300, 300..<3_000] {
+                try await store.change { rows throws(JobRows.Failure) in
+                    for number in numbers {
+                        var record = Self.record(1 << 127 | number << 64)
+                        record.job.state = .done
+                        record.endedAt = .origin + .seconds(Int(number))
+                        try rows.save(record, contents: nil)
+                    }
+                }
+                let count = try await journal.steps {
+                    try await store.change { rows throws(JobRows.Failure) in
+                        let limit = PageLimit(jobs: 1_000, rows: 10)
+                        let jobs = try rows.jobs(after: nil, limit).records
+                        let late = JobPosition(turn: .origin + .seconds(2_000), phase: .done, id: 0)
+                        let keys = try rows.keys(after: late, limit).records
+                        #expect(jobs.isEmpty && keys.count == 10)
+                    }
+                }
+                steps.append(count)
+            }
+            #expect(steps[1] < 2 * steps[0], "\(steps)")
         }
     }
 

@@ -79,6 +79,26 @@ package struct MemoryTable: JobTable {
         records(ids[(id.map(ids.index(above:)) ?? 0)...].prefix(limit))
     }
 
+    package func jobs(after id: Job.ID?, _ limit: PageLimit) -> JobPage<Job.ID> {
+        let page = ids[(id.map(ids.index(above:)) ?? 0)...].prefix(limit.jobs)
+        let jobs: [JobRecord] = records(page.filter { all[$0]?.remembersKey == false })
+        return (jobs, page.count < limit.jobs ? nil : page.last)
+    }
+
+    package func keys(after position: JobPosition, _ limit: PageLimit) -> JobPage<JobPosition> {
+        let ends: [JobPosition] = all.compactMap { id, record in
+            record.keyEnd.map { JobPosition(turn: $0, phase: .done, id: id) }
+        }
+        let page = ends.filter { $0 > position }.sorted().prefix(limit.jobs)
+        return (records(page.map(\.id)), page.count < limit.jobs ? nil : page.last)
+    }
+
+    package func lastID(withKeyOf id: Job.ID) -> Job.ID? {
+        ids[..<ids.index(above: id.idsOfKey.upperBound)].last.flatMap {
+            $0.key == id.key ? $0 : nil
+        }
+    }
+
     package func due(in queue: String, of primary: String, by now: Instant, limit: Int)
         -> [JobRecord]
     {

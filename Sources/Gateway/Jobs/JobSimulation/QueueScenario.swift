@@ -74,9 +74,12 @@ package struct QueueScenario {
             if hasFaults { disturb() } else { for _ in 0..<3 { changeAsPlanned() } }
             // Few jobs get done meanwhile, so that some are left for the check.
             clients.workers = 1
+            let keys: [JobRecord] = cluster.serving.flatMap { cluster.nodes[$0].disk.all.values }
+                .filter(\.remembersKey)
             pass(Self.repairTime)
             clients.workers = 3
             checkCopies(of: before)
+            checkKeys(keys)
         }
         if plantsLoss {
             clients.workers = 0
@@ -222,6 +225,16 @@ package struct QueueScenario {
                 repaired.insert(id)
             } else if count == 1 || !excused.contains(id) {
                 result.violations.append("job \(id) has \(count) copies after the repair")
+            }
+        }
+    }
+
+    /// Both holders must have each key, also after one of them has got another disk.
+    private mutating func checkKeys(_ keys: [JobRecord]) {
+        for job in keys.map(\.job).sorted(by: { $0.id < $1.id }) {
+            let holders = cluster.ranking(for: job.queue).filter(cluster.serving.contains).prefix(2)
+            for index in holders where cluster.nodes[index].disk.all[job.id] == nil {
+                result.violations.append("\(cluster.nodes[index].name) lacks the key of \(job.id)")
             }
         }
     }

@@ -165,11 +165,8 @@ struct Inquiries: Sendable {
     }
 
     func questions(for member: String) -> [Question] {
-        let all = open.filter { $1.awaited.contains(member) }.keys
-        return Array(
-            all.sorted { ($0.queue, $0.key ?? 0) < ($1.queue, $1.key ?? 0) }
-                .prefix(JobSyncCall.entryLimit)
-        )
+        open.filter { $1.awaited.contains(member) }.keys
+            .sorted { ($0.queue, $0.key ?? 0) < ($1.queue, $1.key ?? 0) }
     }
 
     mutating func noteQuestion(of member: String, at now: Instant) {
@@ -209,12 +206,11 @@ extension JobReplication {
         at now: Instant
     ) throws(Table.Failure) -> Bool {
         for key in keys {
-            let next: JobRecord? = try table.records(after: key.belowKey, limit: 1).first
-            guard next?.job.id.belowKey != key.belowKey,
+            guard try table.lastID(withKeyOf: key) == nil,
                 let known = knowledge(of: .init(queue: queue, key: key), table.tally, at: now),
                 known.jobsOfKey == nil
             else { return false }
         }
-        return Set(keys.map(\.belowKey)).count == keys.count
+        return Set(keys.map(\.key)).count == keys.count
     }
 }

@@ -10,37 +10,16 @@ package struct JobReplication: Sendable {
     /// Above every run.
     package static let runLimit: UInt64 = 1 << 48
 
+    private typealias Call = SyncPeer.Call
+
     /// How long a removal may wait, so that one transaction removes many tombstones.
     private static let removalSlack: Duration = .seconds(5)
-    /// The time between calls to an idle primary, once the members have stopped changing.
-    private static let idlePause: Duration = .seconds(10)
-
-    /// A call in progress.
-    private struct Call: Sendable {
-        let start: Instant
-        /// The member's run, as gossip had it at the start.
-        let run: UInt64?
-        let load: CallLoad
-        var questions: [JobSyncCall.Question] = []
-        /// Whether it has all that was unsent.
-        var isComplete: Bool = false
-        /// The start of the sweep, if that was over and the call is complete.
-        var completedSweep: Instant?
-    }
-
-    /// The calls to one member; one is in progress at a time.
-    private struct Peer: Sendable {
-        var call: Call?
-        var lastCall: Instant
-        /// Whether that call has failed, or the member was too full for all of it.
-        var isStuck: Bool = false
-    }
 
     package private(set) var nextDeadline: Instant?
     /// The calls whose contents another member has stored; it grows while a backlog moves.
     private(set) var copyingCalls: Int = 0
     private var replica: Replica
-    private var peers: [String: Peer] = [:]
+    private var peers: [String: SyncPeer] = [:]
     /// The jobs of one call, and of one step through the table.
     var pageSize: Int = JobSyncCall.entryLimit
     private var sweep: JobSweep
@@ -165,7 +144,8 @@ package struct JobReplication: Sendable {
         replica.returns.count(&table.tally, among: replica.members)
         inquiries.follow(&table.tally)
         inquiries.dropEnded(replica, at: now)
-        let asked: Set<String> = exchange(&wanted, with: []).union(inquiries.awaited)
+        let asked: Set<String> =
+            exchange(&wanted, with: []).union(inquiries.awaited).union(sweep.keyCheck.awaited)
         var all: [String] = Array(asked) + members.troubled
         all += table.tally.unsent.keys
         all += table.tally.primaries.keys
@@ -175,10 +155,14 @@ package struct JobReplication: Sendable {
         for (index, member) in all.enumerated()
         where (index == 0 || member != all[index - 1]) && member != name && !members.isAway(member)
         {
-            var peer = peers[member] ?? Peer(lastCall: now)
+            var peer = peers[member] ?? SyncPeer(lastCall: now)
             defer { peers[member] = peer }
             let isAsked: Bool = asked.contains(member) && members.answers(member)
-            let due = peer.lastCall + (isAsked ? .zero : pause(of: peer, member, table.tally, now))
+            let (hasUnsent, calm) = (table.tally.unsent[member] != nil, now - changedAt)
+            let due: Instant =
+                isAsked
+                ? peer.lastCall
+                : peer.nextCall(to: member, among: members, hasUnsent: hasUnsent, calm: calm)
             if peer.call == nil, due <= now {
                 let (call, sent) = try makeCall(to: member, from: &table, at: now)
                 peer.call = sent
@@ -194,20 +178,6 @@ package struct JobReplication: Sendable {
         }
         nextDeadline = deadlines.lazy.compactMap(\.self).min()
         return calls
-    }
-
-    private func pause(of peer: Peer, _ member: String, _ tally: JobTally, _ now: Instant)
-        -> Duration
-    {
-        // A run that gossip does not know may have ended too. A call that hangs in a cut link would
-        // also hold up the next one after the member's return.
-        if !members.answers(member), members.members[member]?.holderState == .away {
-            return QueueMembers.restartTime
-        }
-        if tally.unsent[member] != nil { return peer.isStuck ? QueueBudget.probePause : .zero }
-        // While jobs move, their primary may be the only way to the member that workers ask.
-        let isCalm = members.takesJobs(member) && now - changedAt > QueueMembers.restartTime
-        return isCalm ? Self.idlePause : QueueBudget.probePause
     }
 
     private mutating func makeCall<Table: JobTable>(
@@ -231,7 +201,8 @@ package struct JobReplication: Sendable {
         var sent = Call(start: now, run: run, load: load)
         call.primaries = members.newestRuns(of: Set(load.jobs.lazy.map(\.primary)).union([member]))
         call.peerState = peerState(towards: member, table.tally, at: now)
-        call.questions = inquiries.questions(for: member)
+        let questions = inquiries.questions(for: member) + sweep.keyCheck.questions(for: member)
+        call.questions = Array(questions.prefix(JobSyncCall.entryLimit))
         call.notices = inquiries.notices(for: load.jobs, table.tally, at: now)
         sent.questions = call.questions
         sent.isComplete = load.jobs.reduce(0) { $0 + $1.count } == table.tally.unsent[member]
@@ -260,7 +231,7 @@ package struct JobReplication: Sendable {
         at now: Instant
     ) throws(Table.Failure) -> [JobSeries] {
         guard let call = peers[member]?.call else { return [] }
-        peers[member] = Peer(lastCall: now, isStuck: true)
+        peers[member] = SyncPeer(lastCall: now, isStuck: true)
         guard let reply, let answers = reply.answers(to: call.load.jobs) else {
             // Jobs that have waited for this answer may go on.
             if members.answers(member) { beginSweep(at: now) }
@@ -274,6 +245,7 @@ package struct JobReplication: Sendable {
         // The member has restarted since it replied, perhaps with another disk.
         let run = members.members[member]?.run
         guard run == call.run || run == reply.run else { return [] }
+        sweep.keyCheck.hear(reply, to: call.questions, from: member)
         if sweep.isOver, call.completedSweep == sweep.start,
             !reply.answers.contains(where: \.isLacking)
         {
@@ -345,6 +317,9 @@ package struct JobReplication: Sendable {
         for entry in call.entries(fitting: room) {
             for (ids, known) in try table.parts(of: entry.job.ids) {
                 let part: JobSyncCall.Entry = entry.part(entry.job.ids.offsets(of: ids))
+                if sweep.keyCheck.note(part.job, over: known, from: (member, call.run)) {
+                    beginSweep(at: now)
+                }
                 let answer = try replica.store(
                     part,
                     over: known,

@@ -2,37 +2,62 @@
 
 import Determinism
 
-/// Walks through all records after the members have changed, and moves them to their holders.
+/// Walks through the records after the members have changed, and moves them to their holders.
 ///
-/// Until the walk is over and its changes are sent, the jobs that are due go ahead of it.
+/// The jobs come first. Until the walk is past them and its changes are sent, those that are due go
+/// ahead of it. Of the keys of finished jobs, it reads only the latest: from the first on that a
+/// holder lacks, by `KeyTally` or by `KeyCheck`.
 struct JobSweep: Sendable {
+    /// Can go only to a later case.
+    private enum Stage {
+        case jobs(after: Job.ID?)
+        /// Waits for the answers to the `KeyCheck`.
+        case checking
+        case keys(after: JobPosition)
+        case over
+    }
+
     /// The most unsent pages of the walk; more would delay the changes that clients make.
     private static let lead: Int = 4
     /// The time between two looks at the due jobs.
     private static let hurryPause: Duration = .milliseconds(200)
     /// Queues that one such look covers.
     private static let hurriedQueues: Int = 500
+    /// The rows of a page beside clients, and the pause after one that has changed any.
+    ///
+    /// Clients share its transaction and its call. Pages of 1,000 rows slowed them fortyfold.
+    private static let gentleRows: Int = 32
+    private static let gentlePause: Duration = .milliseconds(16)
+    /// How long after their last job further clients are expected.
+    private static let clientMemory: Duration = .seconds(1)
 
     /// When the walk began.
     private(set) var start: Instant
-    private(set) var isOver: Bool = false
+    var keyCheck = KeyCheck()
+    private var stage: Stage = .jobs(after: nil)
+    private var nextPage: Instant
+    private var busyUntil: Instant
     /// The due jobs of the latest look, which calls carry first.
     private var urgent: [JobSeries] = []
     private var isHurrying: Bool = true
-    private var last: Job.ID?
     private var nextHurry: Instant
     private var lastHurried: String = ""
 
     init(at now: Instant) {
         start = now
+        nextPage = now
+        busyUntil = now + Self.clientMemory
         nextHurry = now
     }
 
+    var isOver: Bool { if case .over = stage { true } else { false } }
+
     mutating func restart(at now: Instant) {
         start = now
-        isOver = false
+        stage = .jobs(after: nil)
+        nextPage = now
         isHurrying = true
-        last = nil
+        keyCheck.restart()
     }
 
     /// Takes the next steps, and returns when more are due.
@@ -42,23 +67,68 @@ struct JobSweep: Sendable {
         in table: inout Table,
         at now: Instant
     ) throws(Table.Failure) -> Instant? {
-        guard isHurrying else { return nil }
+        if exchange(&table.tally.hasServed, with: false) { busyUntil = now + Self.clientMemory }
+        guard isHurrying || !isOver else { return nil }
         func hasBacklog(of pages: Int, _ tally: JobTally, _ members: QueueMembers) -> Bool {
             tally.unsent.contains { $1 >= pages * pageSize && members.takesJobs($0) }
         }
-        if !isOver, last == nil || !hasBacklog(of: Self.lead, table.tally, replica.members) {
-            let page = try table.records(after: last, limit: pageSize)
-            for record in page { try Self.move(record, &replica, in: &table, at: now) }
-            isOver = page.jobCount < pageSize
-            last = page.last?.ids.end
+        keyCheck.begin(table.tally.keys, replica)
+        let isNew: Bool = if case .jobs(nil) = stage { true } else { false }
+        if isNew || nextPage <= now && !hasBacklog(of: Self.lead, table.tally, replica.members) {
+            let isBusy: Bool = now < busyUntil
+            let limit = PageLimit(jobs: pageSize, rows: isBusy ? Self.gentleRows : pageSize)
+            let hasChanged: Bool = try walk(&replica, limit, in: &table, at: now)
+            nextPage = now + (isBusy && hasChanged ? Self.gentlePause : .zero)
         }
-        isHurrying = !isOver || hasBacklog(of: 1, table.tally, replica.members)
-        guard isHurrying else {
+        isHurrying = hasBacklog(of: 1, table.tally, replica.members)
+        if case .jobs = stage { isHurrying = true }
+        if !isHurrying {
             urgent = []
-            return nil
+        } else if nextHurry <= now {
+            try hurry(&replica, by: pageSize, in: &table, at: now)
         }
-        if nextHurry <= now { try hurry(&replica, by: pageSize, in: &table, at: now) }
-        return isOver || hasBacklog(of: Self.lead, table.tally, replica.members) ? nextHurry : now
+        let next: Instant? = isHurrying ? nextHurry : nil
+        if case .checking = stage, !keyCheck.awaited.isEmpty { return next }
+        if isOver || hasBacklog(of: Self.lead, table.tally, replica.members) { return next }
+        return min(next ?? .distantFuture, max(nextPage, now))
+    }
+
+    /// Moves the next page; returns whether a record has changed.
+    private mutating func walk<Table: JobTable>(
+        _ replica: inout Replica,
+        _ limit: PageLimit,
+        in table: inout Table,
+        at now: Instant
+    ) throws(Table.Failure) -> Bool {
+        var hasChanged: Bool = false
+        if case .jobs(let last) = stage {
+            let page: JobPage<Job.ID> = try table.jobs(after: last, limit)
+            hasChanged = try move(page.records, &replica, in: &table, at: now)
+            stage = page.last.map(Stage.jobs) ?? .checking
+        }
+        if case .checking = stage, keyCheck.awaited.isEmpty {
+            let first: Instant? = firstKeyEnd(toMoveAmong: table.tally.keys, &replica, at: now)
+            stage = first.map { .keys(after: JobPosition(before: $0)) } ?? .over
+        }
+        guard case .keys(let last) = stage else { return hasChanged }
+        let page: JobPage<JobPosition> = try table.keys(after: last, limit)
+        stage = page.last.map(Stage.keys) ?? .over
+        return try move(page.records, &replica, in: &table, at: now) || hasChanged
+    }
+
+    /// No key that must be sent ends earlier; `nil` if all are in their place.
+    private func firstKeyEnd(toMoveAmong keys: KeyTally, _ replica: inout Replica, at now: Instant)
+        -> Instant?
+    {
+        guard !keys.isOverflown else { return JobPosition.first.turn }
+        var first: Instant? = keyCheck.firstLostEnd(among: keys)
+        for group in keys.groups.values.joined() {
+            var sample: JobRecord = group.sample
+            replica.doubtCopies(of: &sample)
+            replica.place(&sample, at: now)
+            if sample != group.sample { first = min(first ?? group.firstEnd, group.firstEnd) }
+        }
+        return first
     }
 
     private mutating func hurry<Table: JobTable>(
@@ -78,7 +148,7 @@ struct JobSweep: Sendable {
             for primary in table.tally.primaries(in: queue) {
                 due += try table.due(in: queue, of: primary, by: now, limit: pageSize)
             }
-            for record in due { try Self.move(record, &replica, in: &table, at: now) }
+            try move(due, &replica, in: &table, at: now)
             urgent += due.sorted { $0.job.position < $1.job.position }.map(\.ids)
             count += due.jobCount
         }
@@ -106,16 +176,25 @@ struct JobSweep: Sendable {
             }
     }
 
-    private static func move<Table: JobTable>(
-        _ former: JobRecord,
+    /// Returns whether a record has changed.
+    @discardableResult
+    private func move<Table: JobTable>(
+        _ records: [JobRecord],
         _ replica: inout Replica,
         in table: inout Table,
         at now: Instant
-    ) throws(Table.Failure) {
-        var record = former
-        replica.doubtCopies(of: &record)
-        replica.place(&record, at: now)
-        if record != former { try table.save(record) }
+    ) throws(Table.Failure) -> Bool {
+        var hasChanged: Bool = false
+        for former in records {
+            var record = former
+            replica.doubtCopies(of: &record)
+            if record.remembersKey { keyCheck.doubtCopies(of: &record) }
+            replica.place(&record, at: now)
+            guard record != former else { continue }
+            try table.save(record)
+            hasChanged = true
+        }
+        return hasChanged
     }
 }
 
@@ -162,9 +241,9 @@ struct JobScrub: Sendable {
     private mutating func read<Table: JobTable>(_ table: inout Table, at now: Instant)
         throws(Table.Failure)
     {
-        let page = try table.records(after: last, limit: Self.stepJobs)
+        let page = try table.jobs(after: last, PageLimit(jobs: Self.stepJobs, rows: Self.stepJobs))
         var bytes = 0
-        for whole in page where bytes < Self.stepBytes {
+        for whole in page.records where bytes < Self.stepBytes {
             var rest: JobRecord? = whole
             while var record = rest {
                 // A fault of the cable or the memory may have passed.
@@ -177,8 +256,7 @@ struct JobScrub: Sendable {
             }
             last = whole.ids.end
         }
-        let isOver: Bool = page.jobCount < Self.stepJobs && bytes < Self.stepBytes
-        if isOver { last = nil }
-        nextStep = now + (isOver ? Self.interval : .seconds(1))
+        if bytes < Self.stepBytes { last = page.last }
+        nextStep = now + (last == nil ? Self.interval : .seconds(1))
     }
 }

@@ -76,9 +76,12 @@ struct Replica: Sendable {
     }
 
     /// Has the job offered again to members that were last heard in another epoch or run.
+    ///
+    /// For a finished job with a key, `KeyCheck` decides that.
     func doubtCopies(of record: inout JobRecord) {
         // The disk may have been another member's.
         if record[name] != nil { record[name] = nil }
+        guard !record.remembersKey else { return }
         if record.endedAt == nil { addReplicas(to: &record) }
         for (index, copy) in record.copies.enumerated()
         where copy.state == .current || record.isDamaged {

@@ -54,6 +54,8 @@ package struct JobRecord: Equatable, Sendable {
     private static let memory: Duration = .seconds(60)
     /// How long the tombstone of a job with an idempotency key makes a repeated request harmless.
     package static let keyMemory: Duration = .seconds(24 * 3_600)
+    /// The same for a brief key; ten retries of an SDK take up to 25 minutes.
+    private static let briefKeyMemory: Duration = .seconds(30 * 60)
     /// How long a tombstone waits for a member that is away.
     private static let absence: Duration = .seconds(168 * 3_600)
 
@@ -61,6 +63,10 @@ package struct JobRecord: Equatable, Sendable {
     package var removal: Instant? {
         isConfirmed ? earliestRemoval : endedAt.map { $0 + Self.absence }
     }
+
+    package var errorBytes: Int { job.history.errorBytes }
+
+    package func hasSameJob(as other: JobRecord) -> Bool { shared == other.shared }
 
     package var isConfirmed: Bool { copies.allSatisfy { $0.state == .current } }
 
@@ -70,8 +76,9 @@ package struct JobRecord: Equatable, Sendable {
     }
 
     /// Until when the tombstone must remember its idempotency key; `nil` for other records.
-    var keyEnd: Instant? {
-        remembersKey ? (job.history.since ?? endedAt).map { $0 + Self.keyMemory } : nil
+    package var keyEnd: Instant? {
+        guard remembersKey, let end = job.history.since ?? endedAt else { return nil }
+        return end + (job.id.hasBriefKey ? Self.briefKeyMemory : Self.keyMemory)
     }
 
     package var remembersKey: Bool { job.phase == .done && job.id.hasKey }
@@ -112,13 +119,22 @@ package struct JobRecord: Equatable, Sendable {
     }
 }
 
-/// A place in the order in which the scheduled jobs of a queue come, on one member's clock.
+/// A place in the order in which the jobs of a queue come, or keys end, on one member's clock.
 package struct JobPosition: Comparable, Sendable {
     package static let first = JobPosition(turn: Instant(nanoseconds: .min), phase: .waiting, id: 0)
 
     package let turn: Instant
     package let phase: Job.Phase
     package let id: Job.ID
+
+    package init(turn: Instant, phase: Job.Phase, id: Job.ID) {
+        self.turn = turn
+        self.phase = phase
+        self.id = id
+    }
+
+    /// Comes before the keys that end at that time.
+    init(before end: Instant) { self.init(turn: end, phase: .waiting, id: 0) }
 
     package static func < (one: JobPosition, other: JobPosition) -> Bool {
         (one.turn, one.phase.rawValue, one.id) < (other.turn, other.phase.rawValue, other.id)
@@ -144,6 +160,22 @@ package struct JobRange: Sendable {
     package init() {}
 }
 
+/// The most that one step of a walk returns.
+package struct PageLimit: Sendable {
+    /// The last record may exceed this.
+    package let jobs: Int
+    /// The cost of a page follows its rows; a table that has none ignores this.
+    package let rows: Int
+
+    package init(jobs: Int, rows: Int) {
+        self.jobs = jobs
+        self.rows = rows
+    }
+}
+
+/// One step of a walk, and the place after which the next begins; `nil` at the end.
+package typealias JobPage<Place> = (records: [JobRecord], last: Place?)
+
 /// The jobs on one member's disk.
 ///
 /// Each call of `JobReplication` is within one transaction. That keeps no job in memory, and
@@ -159,8 +191,15 @@ package protocol JobTable {
     mutating func record(_ ids: JobSeries) throws(Failure) -> JobRecord?
     /// Returns what is stored for each job of a record, also if it is damaged.
     mutating func contents(_ ids: JobSeries) throws(Failure) -> [JobContent?]
-    /// The records that end above an id, in that order; the last one may exceed the limit.
-    mutating func records(after id: Job.ID?, limit: Int) throws(Failure) -> [JobRecord]
+    /// The records that end above an id, in that order, except those that remember a key.
+    ///
+    /// A page may be empty before the end, since passing over keys is work too.
+    mutating func jobs(after id: Job.ID?, _ limit: PageLimit) throws(Failure) -> JobPage<Job.ID>
+    /// The records that remember a key, in the order of its end; some may come again, or later.
+    mutating func keys(after position: JobPosition, _ limit: PageLimit) throws(Failure)
+        -> JobPage<JobPosition>
+    /// The highest id that has the same idempotency key.
+    mutating func lastID(withKeyOf id: Job.ID) throws(Failure) -> Job.ID?
     /// The scheduled jobs of a primary that are due, the earliest first.
     mutating func due(in queue: String, of primary: String, by now: Instant, limit: Int)
         throws(Failure) -> [JobRecord]
@@ -263,10 +302,9 @@ extension JobTable {
 
     /// Counts the jobs that were added with this id's key and other payloads; `nil` without any.
     mutating func jobs(reusingKeyOf id: Job.ID) throws(Failure) -> Int? {
-        guard id.hasKey,
-            try records(after: id.belowKey, limit: 1).first?.job.id.reusesKey(of: id) == true
-        else { return nil }
-        let stored: [JobRecord] = try records(after: id.belowKey, limit: QueueRequest.addLimit)
-        return stored.last { $0.job.id.reusesKey(of: id) }.map { $0.ids.end.line + 1 }
+        guard id.hasKey, let last = try lastID(withKeyOf: id), last.reusesKey(of: id) else {
+            return nil
+        }
+        return last.line + 1
     }
 }

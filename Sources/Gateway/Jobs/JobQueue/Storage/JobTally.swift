@@ -38,8 +38,7 @@ package struct JobTally: Sendable {
     package private(set) var unsent: [String: Int] = [:]
     /// The part of `unsent` that the member is known to lack.
     private var lacking: [String: Int] = [:]
-    /// The finished jobs that remember an idempotency key.
-    package private(set) var keys: Int = 0
+    package private(set) var keys = KeyTally()
     /// The settings of each queue, also those of tombstones.
     private(set) var settings: [String: StoredSettings] = [:]
     /// The queue of each record that needs repair.
@@ -60,6 +59,8 @@ package struct JobTally: Sendable {
     var changedQueues: Set<String> = []
     /// The primaries with a job that was finished or taken over here, and which must hear of that.
     var overruled: Set<String> = []
+    /// Whether a job was added or finished, which shows that clients are at work.
+    var hasServed: Bool = false
     var newlyDamaged: [Job] = []
     /// The queues in which a worker has met a job that is overdue.
     var blockedQueues: Set<String> = []
@@ -69,7 +70,7 @@ package struct JobTally: Sendable {
     package init() {}
 
     /// Whether a change of the members has nothing to move.
-    package var isEmpty: Bool { primaries.isEmpty && unsent.isEmpty && keys == 0 }
+    package var isEmpty: Bool { primaries.isEmpty && unsent.isEmpty && keys.count == 0 }
 
     /// Both entries must be of the same jobs.
     package mutating func replace(_ former: Entry?, by next: Entry?) {
@@ -119,6 +120,7 @@ package struct JobTally: Sendable {
         }
         let primary: String = former?.job.primary ?? job.primary
         let isFinished: Bool = job.phase == .done && former?.job.phase != .done
+        if former == nil ? job.version == 1 && !isFinished : isFinished { hasServed = true }
         if isFinished || primary != job.primary, record.isUnsent(to: primary) {
             overruled.insert(primary)
         }
@@ -151,7 +153,7 @@ package struct JobTally: Sendable {
     private mutating func count(_ entry: Entry, by sign: Int) {
         let record = entry.record
         let jobs: Int = sign * record.job.count
-        if record.remembersKey { keys += jobs }
+        if record.remembersKey { keys.count(record, by: sign) }
         if record.job.history.isCancelled { countUnconfirmed(of: record, by: jobs) }
         guard record.endedAt == nil else { return }
         primaries.add(jobs, to: record.job.primary)
@@ -181,8 +183,8 @@ extension JobRecord {
         !copy.isKnownToLack && job.replicas.contains(copy.member)
     }
 
-    fileprivate var partners: [JobTally.Partner] {
-        copies.filter(isPartner).map { JobTally.Partner(member: $0.member, run: $0.run) }
+    fileprivate var partners: some Sequence<JobTally.Partner> {
+        copies.lazy.filter(isPartner).map { JobTally.Partner(member: $0.member, run: $0.run) }
     }
 
     fileprivate func isTimed(like other: JobRecord?) -> Bool {
@@ -204,18 +206,17 @@ extension JobRecord {
 extension [JobTally.Group] {
     /// Returns whether no group is left.
     fileprivate mutating func count(_ record: JobRecord, by jobs: Int, bytes: Int) -> Bool {
-        let job = record.job
-        let partners = record.partners
+        let primary: String = record.job.primary
         let index =
-            firstIndex { $0.primary == job.primary && $0.partners == partners }
+            firstIndex { $0.primary == primary && $0.partners.elementsEqual(record.partners) }
             ?? endIndex
         if index == endIndex {
-            append(JobTally.Group(primary: job.primary, partners: partners))
+            append(JobTally.Group(primary: primary, partners: .init(record.partners)))
         }
         self[index].jobs += jobs
         self[index].scheduled += record.isScheduled ? jobs : 0
-        self[index].dead += job.phase == .dead ? jobs : 0
-        self[index].failing += job.isFailing ? jobs : 0
+        self[index].dead += record.job.phase == .dead ? jobs : 0
+        self[index].failing += record.job.isFailing ? jobs : 0
         self[index].bytes += bytes
         if self[index].jobs == 0 { remove(at: index) }
         return isEmpty

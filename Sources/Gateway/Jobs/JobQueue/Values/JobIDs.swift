@@ -8,6 +8,7 @@ import TextForms
 ///
 ///     without a key   0 | 41 bits of the time | 46 random bits | the line in 16 | queue
 ///     with a key      1 | 63 bits of the key | 24 of the payloads | the line in 16 | queue
+///     a brief key     1 | 63 bits of key and payloads | 24 zeros | the line in 16 | queue
 ///     of settings     0 | 41 zeros | 62 bits of the queue's name | queue
 ///
 /// Jobs that are added together are neighbours on the disk. The 24 bits of the queue's name keep a
@@ -28,8 +29,20 @@ package enum JobIDs {
     package static func keyed(_ count: Int, key: [UInt8], payloads: [UInt8], for queue: String)
         -> [Job.ID]
     {
-        let bits = (key.prefix(8) + payloads.prefix(3)).reduce(0) { $0 << 8 | Job.ID($1) }
+        // Zeros mark a brief key.
+        let bits: Job.ID = number(key.prefix(8)) << 24 | max(1, number(payloads.prefix(3)))
         return series(count, from: 1 << 127 | bits << 40, for: queue)
+    }
+
+    /// For a key that only the retries of an SDK repeat, and that is forgotten after them.
+    ///
+    /// - `hash`: a cryptographic hash of the queue, the key and all payloads.
+    package static func brieflyKeyed(_ count: Int, hash: [UInt8], for queue: String) -> [Job.ID] {
+        series(count, from: 1 << 127 | number(hash.prefix(8)) << 64, for: queue)
+    }
+
+    private static func number(_ bytes: ArraySlice<UInt8>) -> Job.ID {
+        bytes.reduce(0) { $0 << 8 | Job.ID($1) }
     }
 
     static func settings(of queue: String) -> Job.ID {
@@ -48,15 +61,25 @@ package enum JobIDs {
 extension Job.ID {
     package var hasKey: Bool { self >> 127 == 1 }
 
-    /// The id below all ids that have this id's key.
-    var belowKey: Job.ID { ((self >> 64) << 64) &- 1 }
+    var hasBriefKey: Bool { hasKey && (self >> 40) & 0xFF_FFFF == 0 }
+
+    /// An id that uses the same key for other payloads.
+    var withOtherPayloads: Job.ID { self ^ 1 << 40 }
+
+    var firstOfRequest: Job.ID { self & ~(0xFFFF << 24) }
+
+    /// The bits that all ids with the same idempotency key share.
+    package var key: UInt64 { UInt64(self >> 64) }
+
+    /// All ids that have this id's key.
+    package var idsOfKey: ClosedRange<Job.ID> { (Job.ID(key) << 64)...(self | Job.ID(UInt64.max)) }
 
     /// The job's place in its request, from 0.
     var line: Int { Int((self >> 24) & 0xFFFF) }
 
     /// Whether both ids were made from one key, but for other payloads.
     func reusesKey(of other: Job.ID) -> Bool {
-        self >> 64 == other >> 64 && self >> 40 != other >> 40
+        key == other.key && self >> 40 != other >> 40
     }
 
     package func isOf(queue: String) -> Bool { self & 0xFF_FFFF == JobIDs.mark(of: queue) }

@@ -10,6 +10,13 @@ import JobQueue
 struct JobMemory: Sendable {
     /// Rows in each of the two halves of the cache.
     private static let cacheLimit: Int = 16_384
+    /// Rows that `unwritten` may have, and keys among them.
+    ///
+    /// Keys are not written again anyway, and each lies on a page of its own. Writing more at once
+    /// would hold clients up, and a restart would send them all again.
+    private static let unwrittenLimit: (rows: Int, keys: Int) = (16_384, 1_024)
+    /// The unsent rows that a start lists; a backlog in the list would delay new changes.
+    private static let listedAtStart: Int = 4_096
 
     var tally = JobTally()
     var unsent: [String: UnsentJobs] = [:]
@@ -19,6 +26,8 @@ struct JobMemory: Sendable {
     var nextReview: Instant?
     /// The ids of one queue that have no row; the jobs of one request lie in one such gap.
     private var gap: Range<Job.ID> = 0..<0
+    /// The idempotency keys that this transaction has found without a row.
+    private(set) var absentKeys: Set<UInt64> = []
     /// The latest rows, by their first and last ids; each is read six times within a moment.
     private var newer: [Job.ID: JobRow] = [:]
     private var older: [Job.ID: JobRow] = [:]
@@ -28,6 +37,8 @@ struct JobMemory: Sendable {
     ///
     /// Most are soon written anyway. If the process ends first, their jobs are offered again.
     private(set) var unwritten: [Job.ID: JobRow] = [:]
+    /// At least the number of those that remember a key.
+    var unwrittenKeys: Int = 0
     /// The changes since the last commit; a cut has changed no sum.
     private var changes: [(former: JobRow?, next: JobRow?, isCut: Bool)] = []
 
@@ -38,6 +49,7 @@ struct JobMemory: Sendable {
         let last = try connection.row("SELECT ifnull(max(number), 0) FROM job_payload")
         lastPayload = try last?.integer(0) ?? 0
         var previous: Job.ID?
+        var listed: Int = 0
         try connection.scan(JobRow.select + "ORDER BY id") { values throws(StorageFailure) in
             let row = try JobRow(values)
             // A misplaced block has rows with good checksums, and hides those that were there.
@@ -45,8 +57,17 @@ struct JobMemory: Sendable {
                 throw .malformed("the rows of the table job are out of order")
             }
             tally.replace(nil, by: row.entry)
+            // A search for these few would read all keys again.
+            if listed < Self.listedAtStart, !row.record.isConfirmed {
+                list(row)
+                listed += 1
+            }
             return true
         }
+    }
+
+    var mustWrite: Bool {
+        unwritten.count > Self.unwrittenLimit.rows || unwrittenKeys > Self.unwrittenLimit.keys
     }
 
     func recent(_ id: Job.ID) -> JobRow? {
@@ -59,6 +80,10 @@ struct JobMemory: Sendable {
 
     /// Notes that no row has `id`, or a later one of its queue below `end`.
     mutating func noteGap(from id: Job.ID, to end: Job.ID) { gap = id..<max(id, end) }
+
+    mutating func noteAbsence(ofKey key: UInt64) {
+        if absentKeys.count < Self.cacheLimit { absentKeys.insert(key) }
+    }
 
     mutating func remember(_ row: JobRow) {
         guard row.isSmall else { return forget(row) }
@@ -84,6 +109,8 @@ struct JobMemory: Sendable {
         changes.append((former, next, false))
         if !isWritten || !unwritten.isEmpty { unwritten[row.ids.end] = isWritten ? nil : next }
         guard former !== next else { return }
+        if !isWritten, row.record.remembersKey { unwrittenKeys += 1 }
+        if former == nil, row.ids.start.hasKey { absentKeys.remove(row.ids.start.key) }
         if let review = next?.review, review < nextReview ?? review { nextReview = review }
         tally.replace(former?.entry, by: next?.entry)
         guard let next else { return forget(row) }
@@ -112,6 +139,7 @@ struct JobMemory: Sendable {
 
     mutating func commit() {
         changes = []
+        absentKeys.removeAll(keepingCapacity: true)
         for member in unsent.keys.filter({ tally.unsent[$0] == nil }) { unsent[member] = nil }
     }
 
@@ -122,6 +150,7 @@ struct JobMemory: Sendable {
         }
         changes = []
         gap = 0..<0
+        absentKeys = []
         nextReview = nil
         newer = [:]
         older = [:]
@@ -157,12 +186,12 @@ struct UnsentJobs: Sendable {
     /// Those that a full member keeps refusing are left to the search. They would fill every call,
     /// and the search would never reach the rows that are not listed.
     mutating func keep(_ sent: [JobRecord], for member: String, of backlog: Int) {
-        let count: Int = sent.reduce(0) { $0 + $1.job.count }
+        let count: Int = sent.reduce(0) { $0 + $1.ids.count }
         let isStuck: Bool = exchange(&self.backlog, with: backlog) == backlog && backlog > count
         for record in sent {
             let isRefused: Bool =
                 isStuck && record.copies.contains { $0.member == member && $0.isKnownToLack }
-            if !isRefused { add(record.job.id) }
+            if !isRefused { add(record.ids.start) }
         }
     }
 

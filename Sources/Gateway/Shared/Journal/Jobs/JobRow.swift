@@ -101,16 +101,28 @@ final class JobRow: Sendable {
     }
 
     /// Whether the row may stay in memory, where thousands with long errors would take too much.
-    var isSmall: Bool { record.job.history.failures.reduce(0) { $0 + $1.error.utf8.count } <= 256 }
+    var isSmall: Bool { record.errorBytes <= 256 }
 
     var entry: JobTally.Entry { (record, contents?.size ?? 0) }
 
-    func bind(_ parameters: inout StatementParameters) {
+    /// Whether only the news of the copies differs, which need not be written at once.
+    func mayWait(for next: JobRecord) -> Bool {
+        record.hasSameJob(as: next) && record.isDamaged == next.isDamaged
+            && (review == nil) == (next.endedAt == nil) && isSmall
+            && review ?? .origin <= next.removal ?? .origin
+    }
+
+    private func bindPlace(_ parameters: inout StatementParameters) {
+        let job: Job = record.job
         parameters.add(id: ids.end)
-        parameters.add(name: record.job.queue)
-        parameters.add(name: record.job.primary)
-        parameters.add(count: record.job.phase.rawValue)
-        parameters.add(time: record.isScheduled ? record.job.turn : nil)
+        parameters.add(name: job.queue)
+        parameters.add(name: job.primary)
+        parameters.add(count: job.phase.rawValue)
+        parameters.add(time: record.isScheduled ? job.turn : nil)
+    }
+
+    func bind(_ parameters: inout StatementParameters) {
+        bindPlace(&parameters)
         parameters.add(time: review)
         parameters.add(bytes: record.bytes)
         parameters.add(count: contents?.size ?? 0)

@@ -10,8 +10,6 @@ package struct JobRows: JobTable {
         let cause: StorageFailure
     }
 
-    /// Rows that `JobMemory.unwritten` may have.
-    private static let unwrittenLimit: Int = 16_384
     /// Jobs that one search for unsent records reads.
     private static let searchLimit: Int = 4_000
 
@@ -55,6 +53,11 @@ package struct JobRows: JobTable {
     private mutating func row(_ id: Job.ID) throws(Failure) -> JobRow? {
         guard !memory.isAbsent(id) else { return nil }
         if let known = memory.recent(id) { return known }
+        // The query below would decode the row of another key.
+        if id.hasKey, try lastID(withKeyOf: id) == nil {
+            memory.noteGap(from: id, to: id.idsOfKey.upperBound)
+            return nil
+        }
         let reach: Job.ID = JobSeries.step * Job.ID(JobSeries.limit)
         let next: JobRow? = try rows(
             "WHERE id >= ?1 AND (substr(id, 14) = substr(?1, 14) OR id > ?2) ORDER BY id",
@@ -78,10 +81,6 @@ package struct JobRows: JobTable {
         return try withPayloads { payloads throws(StorageFailure) in
             try payloads.read(row.ids.offsets(of: ids), of: row.ids, from: stored)
         }
-    }
-
-    package mutating func records(after id: Job.ID?, limit: Int) throws(Failure) -> [JobRecord] {
-        try rows("WHERE id > ? ORDER BY id", [.id(id)], jobs: limit).map(\.record)
     }
 
     package mutating func due(in queue: String, of primary: String, by now: Instant, limit: Int)
@@ -152,19 +151,6 @@ package struct JobRows: JobTable {
         .first ?? (0, 0)
     }
 
-    package mutating func deadLetters(in queue: String, after id: Job.ID?, limit: Int)
-        throws(Failure) -> [JobRecord]
-    {
-        try rows(
-            "INDEXED BY job_dead WHERE queue = ? AND state = 2 AND review IS NULL AND id > ? "
-                + "ORDER BY id",
-            [.name(queue), .id(id)],
-            jobs: limit + JobSeries.limit - 1
-        )
-        .compactMap { $0.record.suffix(from: id.map($0.ids.offset(above:)) ?? 0) }
-        .prefix(jobs: limit)
-    }
-
     package mutating func unsent(to member: String, limit: Int) throws(Failure) -> [JobRecord] {
         let wanted: Int = min(limit, tally.unsent[member] ?? 0)
         guard wanted > 0 else { return [] }
@@ -174,10 +160,11 @@ package struct JobRows: JobTable {
         var starts: Set<Job.ID> = []
         var count: Int = 0
         func take(_ record: JobRecord) {
-            guard record.isUnsent(to: member), starts.insert(record.job.id).inserted else { return }
-            guard count < wanted else { return unsent.add(record.job.id) }
+            let ids: JobSeries = record.ids
+            guard record.isUnsent(to: member), starts.insert(ids.start).inserted else { return }
+            guard count < wanted else { return unsent.add(ids.start) }
             found.append(record)
-            count += record.job.count
+            count += ids.count
         }
         while count < wanted, let id = unsent.takeFirst() {
             if let row = try row(id) { take(row.record) }
@@ -204,44 +191,50 @@ package struct JobRows: JobTable {
     // MARK: Writing
 
     package mutating func save(_ record: JobRecord, contents: [JobContent]?) throws(Failure) {
-        for (ids, known) in try parts(of: record.ids) {
-            let offsets: Range<Int> = record.ids.offsets(of: ids)
-            var part: JobRecord = record.part(offsets)
-            guard part != known else { continue }
-            if !part.job.history.failures.isEmpty { spare.fitErrors(of: &part, after: known) }
-            let own: [JobContent]? = contents.map { Array($0[offsets]) }
-            guard known != nil, let former = try row(ids.start) else {
-                try write(part, own, over: nil, isStored: false)
-                continue
-            }
-            guard former.ids != ids || !Self.mayWait(part, after: former) else {
-                let next = JobRow(part, former.contents, review: former.review)
-                memory.replace(former, by: next, isWritten: false)
-                continue
-            }
-            var isNeeded: Bool = false
-            for piece in try cut(ids, outOf: former) {
-                let keeps: Bool = try write(
-                    piece.ids == ids ? part : piece.record,
-                    piece.ids == ids ? own : nil,
-                    over: piece,
-                    isStored: piece.ids.end == former.ids.end
-                )
-                isNeeded = isNeeded || keeps
-            }
-            guard !isNeeded, let stored = former.contents else { continue }
-            try withPayloads { payloads throws(StorageFailure) in
-                try payloads.release(stored, of: former.ids)
+        let all: JobSeries = record.ids
+        if all.count == 1 {
+            try save(record, contents, over: try row(all.start))
+        } else {
+            for (ids, known) in try parts(of: all) {
+                let offsets: Range<Int> = all.offsets(of: ids)
+                let former: JobRow? = known == nil ? nil : try row(ids.start)
+                try save(record.part(offsets), contents.map { Array($0[offsets]) }, over: former)
             }
         }
-        if memory.unwritten.count > Self.unwrittenLimit { try writeAll() }
+        if memory.mustWrite { try writeAll() }
     }
 
-    /// Whether only the news of the copies has changed.
-    private static func mayWait(_ record: JobRecord, after former: JobRow) -> Bool {
-        former.record.job == record.job && former.record.isDamaged == record.isDamaged
-            && (former.review == nil) == (record.endedAt == nil) && former.isSmall
-            && former.review ?? .origin <= record.removal ?? .origin
+    /// - `former`: the row that has all these jobs; `nil` if they are new.
+    private mutating func save(_ given: JobRecord, _ own: [JobContent]?, over former: JobRow?)
+        throws(Failure)
+    {
+        var part: JobRecord = given
+        let ids: JobSeries = part.ids
+        let known: JobRecord? = former.map { $0.record.part($0.ids.offsets(of: ids)) }
+        guard part != known else { return }
+        if part.errorBytes > 0 { spare.fitErrors(of: &part, after: known) }
+        guard let former else {
+            try write(part, own, over: nil, stored: nil)
+            return
+        }
+        guard former.ids != ids || !former.mayWait(for: part) else {
+            let next = JobRow(part, former.contents, review: former.review)
+            return memory.replace(former, by: next, isWritten: false)
+        }
+        var isNeeded: Bool = false
+        for piece in try cut(ids, outOf: former) {
+            let keeps: Bool = try write(
+                piece.ids == ids ? part : piece.record,
+                piece.ids == ids ? own : nil,
+                over: piece,
+                stored: piece.ids.end == former.ids.end ? former : nil
+            )
+            isNeeded = isNeeded || keeps
+        }
+        guard !isNeeded, let stored = former.contents else { return }
+        try withPayloads { payloads throws(StorageFailure) in
+            try payloads.release(stored, of: former.ids)
+        }
     }
 
     /// Returns the part with `ids`, and those before and behind it; all must be written.
@@ -264,13 +257,13 @@ package struct JobRows: JobTable {
 
     /// Returns whether the jobs have kept the contents of `former`.
     ///
-    /// - `isStored`: whether the table has a row with the record's last id.
+    /// - `stored`: the table's row with the record's last id.
     @discardableResult
     private mutating func write(
         _ record: JobRecord,
         _ given: [JobContent]?,
         over former: JobRow?,
-        isStored: Bool
+        stored: JobRow?
     ) throws(Failure) -> Bool {
         let old: StoredContents? = former?.contents
         let mayCopy: Bool = old?.size ?? 0 <= spare.bytes
@@ -289,9 +282,10 @@ package struct JobRows: JobTable {
             record.endedAt == nil ? new ?? old : nil,
             review: record.earliestRemoval
         )
-        try run(isStored ? JobRow.update : JobRow.insert, bind: row.bind)
+        let keeps: Bool = record.endedAt == nil && new == nil
+        try run(stored == nil ? JobRow.insert : JobRow.update, bind: row.bind)
         memory.replace(former, by: row)
-        return record.endedAt == nil && new == nil
+        return keeps
     }
 
     /// Writes what only memory has of the copies.
@@ -303,25 +297,26 @@ package struct JobRows: JobTable {
             }
             memory.replace(row, by: row)
         }
+        memory.unwrittenKeys = 0
     }
 
     package mutating func removeTombstones(by now: Instant, limit: Int) throws(Failure) {
-        guard memory.nextReview ?? now <= now || tally.keys > keyLimit else { return }
+        guard memory.nextReview ?? now <= now || tally.keys.count > keyLimit else { return }
         memory.nextReview = nil
         for row in try rows("WHERE review <= ? ORDER BY review", [.instant(now)], jobs: limit) {
             if row.record.removal ?? now > now { try postpone(row) } else { try delete(row) }
         }
-        guard tally.keys > keyLimit else { return }
+        guard tally.keys.count > keyLimit else { return }
         // The tombstones of the last minutes still guard against late calls.
         for row in try rows(
             "WHERE review > ? AND review <= ? ORDER BY review",
             [.instant(now + .seconds(120)), .instant(now + JobRecord.keyMemory)],
-            jobs: min(tally.keys - keyLimit, limit)
+            jobs: min(tally.keys.count - keyLimit, limit)
         ) {
             if !row.record.isConfirmed {
                 // A replica that is away would run the job again.
                 if row.review != row.record.removal { try postpone(row) }
-            } else if tally.keys - row.ids.count >= keyLimit {
+            } else if tally.keys.count - row.ids.count >= keyLimit {
                 try delete(row)
             }
         }
@@ -340,7 +335,7 @@ package struct JobRows: JobTable {
 
     // MARK: Statements
 
-    private func rows(_ condition: String, _ parameters: [StoredValue], jobs: Int) throws(Failure)
+    func rows(_ condition: String, _ parameters: [StoredValue], jobs: Int) throws(Failure)
         -> [JobRow]
     {
         try values(JobRow.select + condition, parameters, jobs: jobs) {
@@ -357,7 +352,7 @@ package struct JobRows: JobTable {
     }
 
     /// Reads rows until the sum of their jobs reaches `jobs`.
-    private func values<Value>(
+    func values<Value>(
         _ sql: String,
         _ parameters: [StoredValue],
         jobs: Int,
