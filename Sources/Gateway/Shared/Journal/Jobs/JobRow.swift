@@ -48,6 +48,11 @@ final class JobRow: Sendable {
             attribute_bytes = ?12, jobs = ?13, bundle_offset = ?14, bundle_jobs = ?15, sealed = ?16
         WHERE id = ?1
         """
+    /// Takes what `bindSchedule` adds; it leaves the contents and the index of reviews alone.
+    static let reschedule: String = """
+        UPDATE OR FAIL job SET queue = ?2, primary_member = ?3, state = ?4, due = ?5, record = ?6
+        WHERE id = ?1
+        """
 
     let record: JobRecord
     let ids: JobSeries
@@ -119,6 +124,11 @@ final class JobRow: Sendable {
         parameters.add(name: job.primary)
         parameters.add(count: job.phase.rawValue)
         parameters.add(time: record.isScheduled ? job.turn : nil)
+    }
+
+    func bindSchedule(_ parameters: inout StatementParameters) {
+        bindPlace(&parameters)
+        parameters.add(bytes: record.bytes)
     }
 
     func bind(_ parameters: inout StatementParameters) {

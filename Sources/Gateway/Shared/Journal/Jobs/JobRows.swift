@@ -283,7 +283,11 @@ package struct JobRows: JobTable {
             review: record.earliestRemoval
         )
         let keeps: Bool = record.endedAt == nil && new == nil
-        try run(stored == nil ? JobRow.insert : JobRow.update, bind: row.bind)
+        if keeps, stored === former {
+            try run(JobRow.reschedule, bind: row.bindSchedule)
+        } else {
+            try run(stored == nil ? JobRow.insert : JobRow.update, bind: row.bind)
+        }
         memory.replace(former, by: row)
         return keeps
     }
