@@ -28,7 +28,8 @@ struct JobsRoute: Sendable {
         let deadline = Deadline.holder(after: QueueBudget.copyLimit, isSafe: key != nil)
         return .shortTask(deadline, bytes: request.body.count + JobTally.bytesOfJob * jobs.count) {
             () async throws(Problem) in
-            let added = try await client.add(jobs, to: queue, key: key?.text, minCopies: minCopies)
+            let lasting: QueueClient.Key? = key.map { .lasting($0.text) }
+            let added = try await client.add(jobs, to: queue, key: lasting, minCopies: minCopies)
             let body = AddedJobsBody(
                 queue: queue,
                 ids: added.ids.map(\.jobText),

@@ -11,6 +11,14 @@ import WireSecurity
 
 /// What this node's clients do with a queue, whether they speak the HTTP API or SQS.
 package final class QueueClient: Sendable {
+    /// Makes the repetition of a request store nothing.
+    package enum Key: Sendable {
+        /// A sender's own, which may come again for a day.
+        case lasting(String)
+        /// An SDK's id of a request; only its retries repeat it, with the same payloads.
+        case brief(String)
+    }
+
     package static let purgedStates: Set<JobView.State> = [.waiting, .delayed, .running]
 
     /// How many other changes of the same settings one may meet.
@@ -51,9 +59,7 @@ package final class QueueClient: Sendable {
     // MARK: Senders and workers
 
     /// Gives the jobs their ids, and stores all of them or none.
-    ///
-    /// - `key`: makes a repetition store nothing.
-    package func add(_ jobs: consuming [NewJob], to queue: String, key: String?, minCopies: Int = 1)
+    package func add(_ jobs: consuming [NewJob], to queue: String, key: Key?, minCopies: Int = 1)
         async throws(Problem) -> (ids: [Job.ID], copies: Int, isRepeated: Bool)
     {
         let form: JobForm = QueueRequest(.add(jobs, minCopies: minCopies), in: queue).leastForm
@@ -67,18 +73,24 @@ package final class QueueClient: Sendable {
         return (ids, copies, isRepeated)
     }
 
-    private static func ids(of jobs: [NewJob], in queue: String, key: String) -> [Job.ID] {
+    private static func ids(of jobs: [NewJob], in queue: String, key: Key) -> [Job.ID] {
         var payloads: [UInt8] = []
         for job in jobs {
             withUnsafeBytes(of: UInt32(job.content.payload.count).bigEndian) { payloads += $0 }
             payloads += job.content.payload
         }
-        return JobIDs.keyed(
-            jobs.count,
-            key: ContentHash.sha256(Array("\(queue) \(key)".utf8)),
-            payloads: ContentHash.sha256(payloads),
-            for: queue
-        )
+        switch key {
+        case .lasting(let key):
+            return JobIDs.keyed(
+                jobs.count,
+                key: ContentHash.sha256(Array("\(queue) \(key)".utf8)),
+                payloads: ContentHash.sha256(payloads),
+                for: queue
+            )
+        case .brief(let key):
+            let hash: [UInt8] = ContentHash.sha256(Array("\(queue) \(key)\n".utf8) + payloads)
+            return JobIDs.brieflyKeyed(jobs.count, hash: hash, for: queue)
+        }
     }
 
     /// Waits for jobs; returns none after the wait.

@@ -27,7 +27,7 @@ struct MessageActions: Sendable {
             let sums: String = jobs.map { " \($0.content.checksum)" }.joined()
             let ids: [Job.ID] =
                 jobs.isEmpty
-                ? [] : try await client.add(jobs, to: queue, key: key.map { $0 + sums }).ids
+                ? [] : try await client.add(jobs, to: queue, key: key.map { .brief($0 + sums) }).ids
             return Response(sqs: try Self.results.sent(entries, as: ids))
         }
     }
