@@ -99,7 +99,7 @@ package final class HostCertificates: Sendable {
                 SocketAddress.local(of: copenssl_socket(connection))?.unmapped.host ?? ""
             host = byName[local] == nil ? first : local
         }
-        return offered(for: host.lowercased(), at: WallClock.microseconds / 1_000_000)
+        return offered(for: host.lowercased(), at: UnixTime.now.seconds)
             .count { copenssl_show(connection, $0.context) == 1 } > 0
     }
 

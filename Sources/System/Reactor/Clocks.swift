@@ -11,11 +11,18 @@ package enum MonotonicClock {
     }
 }
 
-/// The time of day, which may jump.
-package enum WallClock {
-    /// Microseconds since 1970-01-01T00:00:00Z.
-    package static var microseconds: Int64 { clinux_clock_nanoseconds(CLOCK_REALTIME) / 1_000 }
-    package static var seconds: Int64 { microseconds / 1_000_000 }
+/// The time of day, counted from 1970-01-01T00:00:00Z.
+///
+/// It may jump, so it is not `Comparable`. Order events by `MonotonicClock`.
+package struct UnixTime: Sendable {
+    package let microseconds: Int64
+
+    package static var now: UnixTime {
+        UnixTime(microseconds: clinux_clock_nanoseconds(CLOCK_REALTIME) / 1_000)
+    }
+
+    package var milliseconds: Int64 { microseconds / 1_000 }
+    package var seconds: Int64 { microseconds / 1_000_000 }
 }
 
 /// The machine's other clocks, and the name of its present run.

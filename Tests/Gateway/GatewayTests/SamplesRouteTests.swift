@@ -11,7 +11,7 @@ import Testing
 
 /// `GET /samples`, and the samples behind it.
 @Suite(.scoped) struct SamplesRouteTests {
-    private static let now = WallClock.microseconds / 1_000
+    private static let now = UnixTime.now.milliseconds
 
     /// What a node says that was started `uptime` ago.
     private static func activity(
@@ -144,7 +144,7 @@ import Testing
         async throws
     {
         try await ServedNode.run { served in
-            let now = WallClock.microseconds / 1_000
+            let now = UnixTime.now.milliseconds
             for hour in 0..<5 {
                 let time = now - Int64(5 - hour) * 3_600_000
                 served.node.measure(

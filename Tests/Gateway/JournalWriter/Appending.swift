@@ -57,7 +57,7 @@ final class Appending: Sendable {
 /// The time of day.
 enum Clock {
     /// Milliseconds since 1970-01-01T00:00:00Z.
-    static var wall: Int64 { WallClock.microseconds / 1_000 }
+    static var wall: Int64 { UnixTime.now.milliseconds }
 
     static func open(
         _ directory: String,

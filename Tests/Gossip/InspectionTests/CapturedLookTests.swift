@@ -188,7 +188,7 @@ import WireSecurity
     private static func served(_ look: Case, by identity: ServerIdentity) throws -> ScriptedMember {
         let (request, answer) = (try #require(look.request).bytes, try #require(look.answer).bytes)
         return try ScriptedMember { connection, _ in
-            let now = WallClock.microseconds / 1_000_000
+            let now = UnixTime.now.seconds
             let tls = try identity.accept(on: connection.socket.descriptor, at: now)
             guard tls.shakeHands() == .done else { return }
             _ = fcntl(connection.socket.descriptor, F_SETFL, O_NONBLOCK)

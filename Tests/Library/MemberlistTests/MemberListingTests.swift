@@ -55,7 +55,7 @@ import Wire
     func `a step of the time of day does not change how recent a member's state is`(step: Int64) {
         let alive = Self.alive(1, incarnation: 1)
         let now = MonotonicClock.now
-        let wall = WallClock.microseconds + step * 1_000_000
+        let wall = UnixTime.now.microseconds + step * 1_000_000
         let clock = WallClockOffset(now: now, wallMicroseconds: wall)
         let areRecent = [0, 86_400].map { age in
             let member = Membership.Member(

@@ -81,7 +81,7 @@ final class ServiceEvents: Sendable {
     }
 
     private static var now: String {
-        Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000)
+        Timestamp.rfc3339(unixMilliseconds: UnixTime.now.milliseconds)
     }
 
     private func report(_ instance: InstanceBody, of service: ServiceName) {

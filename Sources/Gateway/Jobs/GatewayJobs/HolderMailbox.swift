@@ -98,7 +98,7 @@ struct HolderMailbox: Sendable {
         }
         inputs.removeAll { if case .undelivered = $0 { false } else { true } }
         if !health.isStopped {
-            let clock = UInt64(max(0, WallClock.microseconds / 1_000))
+            let clock = UInt64(max(0, UnixTime.now.milliseconds))
             run = max(clock, max(run, higherRun ?? 0) + 1)
             inputs += lasting
             isWoken = true

@@ -146,7 +146,7 @@ struct JobViewRoute: Sendable {
 
 /// Turns the times of a reply, which count from now, into times of day.
 struct JobClock {
-    private let now: Int64 = WallClock.microseconds / 1_000
+    private let now: Int64 = UnixTime.now.milliseconds
 
     func text(_ time: Instant) -> String {
         Timestamp.rfc3339(unixMilliseconds: now + time.nanoseconds / 1_000_000)

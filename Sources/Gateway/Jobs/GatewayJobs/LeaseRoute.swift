@@ -65,7 +65,7 @@ struct LeaseRoute: Sendable {
         of queue: String,
         for wanted: Duration?
     ) -> Response {
-        let now: Int64 = WallClock.microseconds / 1_000
+        let now: Int64 = UnixTime.now.milliseconds
         var json = JSONWriter(capacity: jobs.reduce(128) { $0 + 256 + 4 * $1.content.size })
         json.openObject()
         json.member("queue", queue)

@@ -25,7 +25,7 @@ package final class QueueClient: Sendable {
     private static let revisionAttempts: Int = 100
 
     /// See `SettingsChange.revision`.
-    package static var nextRevision: UInt64 { UInt64(max(0, WallClock.microseconds / 1_000)) }
+    package static var nextRevision: UInt64 { UInt64(max(0, UnixTime.now.milliseconds)) }
 
     /// `nil` if this node has no disk for jobs.
     let driver: JobDriver?
@@ -199,7 +199,7 @@ package final class QueueClient: Sendable {
         try requireUpgrade()
         let now: Instant = MonotonicClock.now
         // The cutoff's own millisecond belongs to it.
-        let age: Duration = .microseconds(max(0, WallClock.microseconds - (cutoff + 1) * 1_000))
+        let age: Duration = .microseconds(max(0, UnixTime.now.microseconds - (cutoff + 1) * 1_000))
         var census = QueueCensus(of: queue, by: self)
         let purge = try await census.carryOut(QueuePurge(states, addedBy: now - age, at: now))
         if !purge.hasMore { try await census.confirmEnds() }

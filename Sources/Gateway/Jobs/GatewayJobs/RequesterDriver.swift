@@ -168,7 +168,7 @@ extension RequesterDriver: AskedNode {
     func newIDs(_ count: Int, in queue: String) -> [Job.ID] {
         JobIDs.random(
             count,
-            unixMilliseconds: WallClock.microseconds / 1_000,
+            unixMilliseconds: UnixTime.now.milliseconds,
             chance: .random(in: 0 ... .max),
             for: queue
         )

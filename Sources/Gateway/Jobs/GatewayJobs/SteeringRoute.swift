@@ -54,7 +54,7 @@ struct SteeringRoute: Sendable {
         try request.query.allow()
         let queue = try request.queueName()
         var states: Set<JobView.State> = QueueClient.purgedStates
-        var cutoff: Int64 = WallClock.microseconds / 1_000
+        var cutoff: Int64 = UnixTime.now.milliseconds
         if !request.body.isEmpty {
             try request.requireJSON()
             var reader = try JSONBodyReader(request.body)
@@ -101,7 +101,7 @@ struct SteeringRoute: Sendable {
     }
 
     private static func cutoff(_ text: String) throws(Problem) -> Int64 {
-        let now: Int64 = WallClock.microseconds / 1_000
+        let now: Int64 = UnixTime.now.milliseconds
         guard let time = Timestamp.unixMilliseconds(rfc3339: text), (0...now).contains(time) else {
             let reason: String =
                 "cutoff must be a time of RFC 3339 that is not in the future, so nothing was "

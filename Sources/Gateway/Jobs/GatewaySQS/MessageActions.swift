@@ -58,7 +58,7 @@ struct MessageActions: Sendable {
                 giveBack()
                 return error.response
             }
-            let now: Int64 = WallClock.microseconds / 1_000
+            let now: Int64 = UnixTime.now.milliseconds
             var response = Response(sqs: Self.results.received(jobs, by: poll, at: now))
             response.whenLost = giveBack
             return response

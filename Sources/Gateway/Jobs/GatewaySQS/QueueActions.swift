@@ -165,7 +165,7 @@ struct QueueActions: Sendable {
     /// Dead letters stay, as they would in a queue of their own.
     func purge(deletes: Bool) -> Handling {
         .sqs(within: Self.time + QueuePurge.workTime * Self.purgeRounds) {
-            let cutoff: Int64 = WallClock.microseconds / 1_000
+            let cutoff: Int64 = UnixTime.now.milliseconds
             var deleted: Int = 0
             for _ in 1...Self.purgeRounds {
                 let result: PurgedJobsBody = try await client.purge(queue, by: cutoff)

@@ -98,7 +98,7 @@ package struct SQSFrontend: Sendable {
         var signed: (by: RequestSignature, text: [UInt8])?
         if admission.takesTokens() {
             let signature = try RequestSignature(in: request.fields)
-            try signature.checkAge(atUnixSeconds: WallClock.seconds)
+            try signature.checkAge(atUnixSeconds: UnixTime.now.seconds)
             let text: [UInt8] = signature.text(
                 path: request.rawPath,
                 query: request.rawQuery,

@@ -80,7 +80,7 @@ package struct ClockReading: Equatable, Sendable {
     /// The machine's clocks now.
     package static var now: ClockReading {
         ClockReading(
-            wall: WallClock.microseconds / 1_000,
+            wall: UnixTime.now.milliseconds,
             steady: SystemClock.sinceBoot / 1_000_000,
             boot: SystemClock.boot
         )

@@ -28,7 +28,7 @@ package struct LookSettings: Sendable {
     /// Only addresses within these networks are asked; empty: any.
     package var allowedNetworks: [NetworkPrefix] = []
     /// The time of day in milliseconds since 1970, with which views are stamped.
-    package var clock: @Sendable () -> Int64 = { WallClock.microseconds / 1_000 }
+    package var clock: @Sendable () -> Int64 = { UnixTime.now.milliseconds }
 
     package init() {}
 

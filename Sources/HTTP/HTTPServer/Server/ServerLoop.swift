@@ -157,7 +157,7 @@ final class ServerLoop {
                 try add(session)
                 return session.begin(refusal)
             }
-            socket.tls = try identity.accept(on: socket.number, at: WallClock.seconds)
+            socket.tls = try identity.accept(on: socket.number, at: UnixTime.now.seconds)
             if refusal == nil, context.settings.offersHTTP2?() == true { socket.tls?.offerHTTP2() }
             let handshake = Handshake(socket, server: self, refusal: refusal)
             try add(handshake)
@@ -193,7 +193,7 @@ final class ServerLoop {
 
     /// Whether the present identity admits the client of a connection with TLS.
     func trusts(_ socket: ClientSocket) -> Bool {
-        context.identity?.value.admits(socket.certificate, at: WallClock.seconds) == true
+        context.identity?.value.admits(socket.certificate, at: UnixTime.now.seconds) == true
     }
 
     /// Has a session go on with a pipelined request after the other connections have had a turn.
@@ -263,14 +263,9 @@ final class DateClock {
 
     func date(at now: Instant) -> HTTPDate {
         if let validUntil, now < validUntil { return date }
-        let wall = WallClock.microseconds
-        date = HTTPDate(secondsSince1970: wall / 1_000_000)
-        validUntil = now + .microseconds(1_000_000 - wall % 1_000_000)
+        let wall = UnixTime.now
+        date = HTTPDate(secondsSince1970: wall.seconds)
+        validUntil = now + .microseconds(1_000_000 - wall.microseconds % 1_000_000)
         return date
     }
-}
-
-extension WallClock {
-    /// The time of day as certificates count it, in seconds since 1970.
-    static var seconds: Int64 { microseconds / 1_000_000 }
 }

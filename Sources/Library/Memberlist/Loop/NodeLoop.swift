@@ -95,7 +95,7 @@ final class NodeLoop {
         distributions = Distributions(alsoTo: swiftMetrics)
         startedAt = loop.now
         wallClock = .present
-        versionBase = UInt64(max(0, WallClock.microseconds))
+        versionBase = UInt64(max(0, UnixTime.now.microseconds))
         zones = LinkZones(bound: sockets.packets.address)
         var membership = settings.membershipSettings
         membership.bindPort = sockets.packets.address.port

@@ -18,7 +18,7 @@ struct WallClockOffset {
 
     /// Reads both clocks.
     static var present: WallClockOffset {
-        WallClockOffset(now: MonotonicClock.now, wallMicroseconds: WallClock.microseconds)
+        WallClockOffset(now: MonotonicClock.now, wallMicroseconds: UnixTime.now.microseconds)
     }
 
     func unixMilliseconds(at instant: Instant) -> Int64 {

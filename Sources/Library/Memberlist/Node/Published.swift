@@ -15,7 +15,7 @@ final class Published: Sendable {
     private let latestVersion = Atomic<UInt64>(0)
     /// The same for `readiness.isLeaving`, which each proxied request reads.
     private let leaves = Atomic<Bool>(false)
-    let latestProbes = LatestProbes(last: UInt64(max(0, WallClock.microseconds)))
+    let latestProbes = LatestProbes(last: UInt64(max(0, UnixTime.now.microseconds)))
     let routes = LaneRoutes()
 
     init(_ settings: NodeSettings) {

@@ -261,7 +261,7 @@ extension Configuration {
     }
 
     /// The same for each reading of the settings in one process.
-    private static let run = UInt64(max(1, WallClock.microseconds / 1_000))
+    private static let run = UInt64(max(1, UnixTime.now.milliseconds))
 
     var jobTag: JobTag? {
         guard dataDirectory != nil, node.lanes else { return nil }

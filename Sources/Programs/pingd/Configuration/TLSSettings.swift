@@ -85,7 +85,7 @@ struct TLSFiles {
 }
 
 extension Configuration {
-    static var now: Int64 { WallClock.microseconds / 1_000_000 }
+    static var now: Int64 { UnixTime.now.seconds }
 
     /// Checks the files of TLS, and makes of them what the API server and the proxy use.
     mutating func prepareTLS() throws(StartFailure) {

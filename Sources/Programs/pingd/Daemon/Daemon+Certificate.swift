@@ -48,7 +48,7 @@ extension Daemon {
     /// Warns if the renewal of a certificate is overdue, and returns whether one is.
     @discardableResult
     func warnOfCertificate(of gateway: Gateway) -> Bool {
-        let now = WallClock.microseconds / 1_000_000
+        let now = UnixTime.now.seconds
         let due: [ServerIdentity] =
             gateway.traffic?.published.certificates.all.filter { $0.renewal <= now } ?? []
         for identity in due {

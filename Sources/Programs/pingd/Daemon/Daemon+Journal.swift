@@ -26,7 +26,7 @@ extension Daemon {
                 limits: configuration.journalLimits,
                 identity: UInt64.random(in: 1...UInt64.max),
                 // The microseconds since 1970 are higher than every number of an earlier run.
-                firstSequence: UInt64(max(1, WallClock.microseconds))
+                firstSequence: UInt64(max(1, UnixTime.now.microseconds))
             )
             logger.info("the journal is open", metadata: ["file": "\(journal.path)"])
             if let trouble = journal.statistics.trouble {

@@ -34,7 +34,7 @@ struct LineLogHandler: LogHandler {
     func log(event: LogEvent) {
         let all = metadata.merging(event.metadata ?? [:]) { $1 }
         let line = LogLine(
-            time: Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000),
+            time: Timestamp.rfc3339(unixMilliseconds: UnixTime.now.milliseconds),
             level: event.level,
             message: event.message.description,
             fields: all.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }

@@ -39,7 +39,7 @@ import Wire
         let services = try #require(station.gateway.core.node)
         let own = try #require(station.node.snapshot.members.first)
         // A time in the future is recent on any machine.
-        let since: Int64 = isSettled ? 0 : WallClock.microseconds / 1_000 + 3_600_000
+        let since: Int64 = isSettled ? 0 : UnixTime.now.milliseconds + 3_600_000
         let members = ["go1", "go2", "pingd"].map { name in
             Member(
                 name: name,

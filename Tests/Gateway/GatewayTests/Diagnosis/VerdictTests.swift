@@ -55,7 +55,7 @@ private final class VerdictCluster {
     init(seed: UInt64) async throws {
         chance = SplitMix64(seed: seed)
         // A loss has the real time of day.
-        clock.setWall(by: WallClock.seconds * 1_000 + Self.hour - clock.reading.wall)
+        clock.setWall(by: UnixTime.now.seconds * 1_000 + Self.hour - clock.reading.wall)
         for number in 1...5 {
             let sites = number % 2 == 1 ? ["a.test"] : []
             hosts.append(try VerdictHost("h\(number)", sites: sites, hasDisk: number < 5, clock))

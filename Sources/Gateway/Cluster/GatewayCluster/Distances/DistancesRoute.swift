@@ -96,7 +96,7 @@ package struct DistancesRoute: Sendable {
     private func roundTrip(of pair: MemberPair) async throws(Problem) -> RoundTripBody {
         guard !access.node.speaksSerf else {
             let table = try await coordinates
-            let now = WallClock.microseconds / 1_000
+            let now = UnixTime.now.milliseconds
             let names = [pair.from, pair.to]
             let distance = table.roundTrip(from: MemberName(pair.from), to: MemberName(pair.to))
             guard let distance else {

@@ -29,7 +29,7 @@ struct Doctor: Sendable {
 
     func run(within timeout: Duration) async throws(Problem) -> DoctorBody {
         let start = MonotonicClock.now
-        let startOfDay = WallClock.microseconds / 1_000
+        let startOfDay = UnixTime.now.milliseconds
         let before = try await selfCheck.run()
         // Each round has half of the time, and a fifth of that is for calls and replies.
         let limit = min(timeout * 0.4, LinkTestSize.longest)
@@ -108,7 +108,7 @@ struct Doctor: Sendable {
         until end: Instant
     ) async -> [(String, ViewCalls.PeerView)] {
         let roster = found.roster
-        let known = ViewComparison.KnownMembers(roster, at: WallClock.microseconds / 1_000)
+        let known = ViewComparison.KnownMembers(roster, at: UnixTime.now.milliseconds)
         let digest = ClusterView.digest(of: roster)
         let names = Self.some(of: roster)
         // Members that hang must not take all places until the end.

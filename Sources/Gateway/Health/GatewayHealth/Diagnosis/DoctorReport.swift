@@ -38,7 +38,7 @@ struct DoctorReport: Sendable {
     /// table.
     mutating func add(_ round: ForeignViews.Round, known roster: MemberSnapshot) {
         guard !round.answers.isEmpty else { return }
-        let known = ViewComparison.KnownMembers(roster, at: WallClock.microseconds / 1_000)
+        let known = ViewComparison.KnownMembers(roster, at: UnixTime.now.milliseconds)
         for answer in round.answers {
             guard case .success(let table) = answer.view else { continue }
             // A table does not say since when a member is dead, so a recent return is excused.
@@ -123,7 +123,7 @@ struct DoctorReport: Sendable {
         let assessment = Assessment(facts)
         let asked = Set(witnesses.keys).union(silent.keys)
         var body = DoctorBody(
-            at: Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000),
+            at: Timestamp.rfc3339(unixMilliseconds: UnixTime.now.milliseconds),
             asked: 1 + asked.count,
             answered: 1 + asked.count - silent.count,
             silent: silent.sorted { $0.key < $1.key }.map { .init(member: $0, reason: $1) },

@@ -11,7 +11,7 @@ import Reactor
 /// Turns what a node has found out about job queues into facts for the findings.
 extension QueueReport {
     func facts(among roster: MemberSnapshot) -> QueueFacts {
-        let now: Int64 = WallClock.microseconds / 1_000
+        let now: Int64 = UnixTime.now.milliseconds
         func age(of member: Member) -> Duration {
             .milliseconds(now - member.sinceUnixMilliseconds)
         }

@@ -59,7 +59,7 @@ package struct SelfCheck: Sendable {
             }
             facts.members = .known(members)
             facts.unlistedLeaves = unlistedLeaves
-            facts.time = WallClock.microseconds / 1_000
+            facts.time = UnixTime.now.milliseconds
             let lastAnswer: Instant? = report.links.values.compactMap(\.lastAnswer).max()
             if let lastAnswer, roster.hasOtherLiveMembers {
                 facts.gossipAge = MonotonicClock.now - lastAnswer
@@ -136,7 +136,7 @@ package struct SelfCheck: Sendable {
     func run() async throws(Problem) -> Result {
         let (report, reportAge) = try await nodeProbe.ask()
         removeReplacedMembers()
-        let now = WallClock.microseconds / 1_000
+        let now = UnixTime.now.milliseconds
         let roster = access.roster.soFar
         let members: MemberIndex = rosterFacts.members(of: roster.snapshot)
         let isForming: Bool = forming.isForming(roster.snapshot, at: now)

@@ -45,7 +45,7 @@ package struct ViewCalls: Sendable {
     func view(of found: SelfCheck.Result) -> ClusterView {
         ClusterView(
             version: version,
-            clock: WallClock.microseconds / 1_000,
+            clock: UnixTime.now.milliseconds,
             troubles: found.troubles,
             findings: found.node.findings.bySeverity,
             unchecked: found.node.unchecked,
@@ -62,7 +62,7 @@ package struct ViewCalls: Sendable {
         within timeout: Duration
     ) async -> PeerView {
         let start = MonotonicClock.now
-        let wall = WallClock.microseconds / 1_000
+        let wall = UnixTime.now.milliseconds
         let json: [UInt8]
         do {
             json = try await access.call(

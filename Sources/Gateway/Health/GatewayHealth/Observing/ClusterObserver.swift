@@ -75,7 +75,7 @@ package final class ClusterObserver: MemberSource {
         self.logger = logger
         lookup = try GivenAddressLookup()
         // Microseconds since 1970, as a node has them: higher than the versions of an earlier run.
-        let version = UInt64(max(2, WallClock.microseconds))
+        let version = UInt64(max(2, UnixTime.now.microseconds))
         let snapshot = MemberSnapshot(version: version, localName: "", members: [])
         let inspector = try Inspector(settings.look)
         state = Mutex(State(settings: settings, inspector: inspector, snapshot: snapshot))
@@ -122,7 +122,7 @@ package final class ClusterObserver: MemberSource {
     private func measure(for delegate: some NodeDelegate) async {
         while (try? await Task.sleep(for: .seconds(10))) != nil {
             guard isCurrent else { continue }
-            let now: Int64 = WallClock.microseconds / 1_000
+            let now: Int64 = UnixTime.now.milliseconds
             delegate.didMeasure(
                 NodeActivity(atUnixMilliseconds: now, uptime: MonotonicClock.now - startedAt)
             )
@@ -143,7 +143,7 @@ package final class ClusterObserver: MemberSource {
                 fresh: next.cycle.fresh.members.map(\.member),
                 all: next.cycle.survey.members,
                 former: delegate.history.formerMembers,
-                at: WallClock.microseconds / 1_000
+                at: UnixTime.now.milliseconds
             )
         }
         progress.withLock { [next] in $0 = next }

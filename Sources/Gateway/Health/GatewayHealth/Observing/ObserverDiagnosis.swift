@@ -45,7 +45,7 @@ struct ObserverDiagnosis: Sendable {
             facts.members = .known(index)
             let former: [String: FormerMembers.Entry] = roster.formerMembers
             facts.unlistedLeaves = round.report.untaggedLeaves.filter { former[$0] == nil }
-            facts.time = WallClock.microseconds / 1_000
+            facts.time = UnixTime.now.milliseconds
             facts.gossipAge = .milliseconds(facts.time - round.report.time)
             facts.reportAge = facts.gossipAge
             let catalog: ServiceCatalog = roster.servicesSoFar

@@ -82,7 +82,7 @@ package struct ObserverRoutes: Sendable {
     }
 
     private var uptimeSeconds: Double { (MonotonicClock.now - observer.startedAt) / .seconds(1) }
-    private var now: String { Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000) }
+    private var now: String { Timestamp.rfc3339(unixMilliseconds: UnixTime.now.milliseconds) }
 
     private func show(_ request: Request) -> Response {
         let settings = observer.settings

@@ -201,7 +201,7 @@ package struct SamplesRoute: Sendable {
 
     private func samples(_ request: Request) throws(Problem) -> Response {
         try request.query.allow("since")
-        let start = try request.query.since(now: WallClock.microseconds / 1_000)
+        let start = try request.query.since(now: UnixTime.now.milliseconds)
         let body = sampler.body(since: start ?? 0)
         return Response(json: body, capacity: 512 + 96 * body.seconds.count)
     }

@@ -75,7 +75,7 @@ final class FindingCollector: Sendable {
         await ask(first, in: roster, for: &poll)
         await ask(poll.secondRound(after: first.count), in: roster, for: &poll)
         var reports: MemberReports = state.withLock {
-            poll.result(copies: &$0.copies, at: WallClock.microseconds / 1_000)
+            poll.result(copies: &$0.copies, at: UnixTime.now.milliseconds)
         }
         if poll.quiet > 0 { reports.age = interval }
         return reports

@@ -62,7 +62,7 @@ package final class OwnFindings: Sendable {
     func runSelfCheck() async throws(Problem) -> SelfCheck.Result {
         var found = try await selfCheck.run()
         found.openPromises = state.withLock(\.openPromises)
-        let now = WallClock.microseconds / 1_000
+        let now = UnixTime.now.milliseconds
         let assessment = found.assessment
         let findings = assessment.findings
         selfCheck.history.release(assessment.spare)

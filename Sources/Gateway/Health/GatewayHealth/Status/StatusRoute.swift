@@ -54,7 +54,7 @@ struct StatusRoute: Sendable {
     }
 
     private func response(_ found: SelfCheck.Result) -> Response {
-        var body = StatusBody(found, version: version, at: WallClock.microseconds / 1_000)
+        var body = StatusBody(found, version: version, at: UnixTime.now.milliseconds)
         body.findings = own.dated(body.findings)
         return Response(json: body, capacity: 1_024)
     }

@@ -91,7 +91,7 @@ struct WorkerRoute: Sendable {
 
     private func response(_ id: String, _ call: QueuedCall) -> Response {
         let now = MonotonicClock.now
-        let wall = WallClock.microseconds / 1_000
+        let wall = UnixTime.now.milliseconds
         func time(_ instant: Instant) -> String {
             let milliseconds = Int64(clamping: Int((instant - now) / .milliseconds(1)))
             return Timestamp.rfc3339(unixMilliseconds: wall + milliseconds)

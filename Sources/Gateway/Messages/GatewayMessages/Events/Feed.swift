@@ -74,7 +74,7 @@ package final class Feed: Sendable {
     package convenience init(limits: FeedLimits = FeedLimits()) {
         // Microseconds make the numbers higher after a restart. They stay below 2^53, the highest
         // whole number that a browser holds exactly.
-        self.init(limits: limits, first: UInt64(max(1, WallClock.microseconds)))
+        self.init(limits: limits, first: UInt64(max(1, UnixTime.now.microseconds)))
     }
 
     init(limits: FeedLimits, first: UInt64) {
@@ -109,7 +109,7 @@ package final class Feed: Sendable {
         userEvents = EventReceiver(marks, in: journal)
         self.journal = journal
         fetches = FetchedMessages(journal)
-        let log = UInt64(max(1, WallClock.microseconds))
+        let log = UInt64(max(1, UnixTime.now.microseconds))
         let stored = journal.statistics
         let inbox = Inbox(
             limits: limits.inbox,
@@ -140,7 +140,7 @@ package final class Feed: Sendable {
 
     /// Adds an event or a message of the node.
     package func hear(_ news: NodeEvent) {
-        let now = WallClock.microseconds / 1_000
+        let now = UnixTime.now.milliseconds
         switch news {
         case .changed(let event, let isSelf):
             guard let type = EventType(event) else { return }
@@ -166,7 +166,7 @@ package final class Feed: Sendable {
     /// Adds messages that have come over a lane together.
     package func take(_ arrivals: LaneArrivals) {
         let origin = InboxMessage.Origin(
-            receivedAtUnixMilliseconds: WallClock.microseconds / 1_000,
+            receivedAtUnixMilliseconds: UnixTime.now.milliseconds,
             sender: arrivals.sender,
             carrier: .lane,
             topic: arrivals.run.topic
@@ -186,7 +186,7 @@ package final class Feed: Sendable {
         _ completion: @escaping @Sendable (_ isStored: Bool) -> Void
     ) -> OwnMessageStorage {
         guard takesMessages else { return .refused(.stopped) }
-        let now: Int64 = WallClock.microseconds / 1_000
+        let now: Int64 = UnixTime.now.milliseconds
         let messages: [InboxMessage] = received.map { InboxMessage($0, atUnixMilliseconds: now) }
         guard let inboxStore else {
             take(messages)

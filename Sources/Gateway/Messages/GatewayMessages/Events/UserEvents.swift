@@ -15,7 +15,7 @@ extension Feed {
     /// Adds a user event; `sender` is `nil` for one of a Serf cluster, which does not say.
     func hear(_ event: UserEvent, from sender: String? = nil) {
         var body = UserEventBody(
-            at: Timestamp.rfc3339(unixMilliseconds: WallClock.milliseconds),
+            at: Timestamp.rfc3339(unixMilliseconds: UnixTime.now.milliseconds),
             name: event.name.text,
             bytes: event.payload.count
         )

@@ -193,7 +193,7 @@ extension JSONWriter {
             key("leaseUntil")
             null()
         } else {
-            let end = WallClock.milliseconds + Int64(duration / .milliseconds(1))
+            let end = UnixTime.now.milliseconds + Int64(duration / .milliseconds(1))
             member("leaseUntil", Timestamp.rfc3339(unixMilliseconds: end))
         }
         member("behind", lease.behind)

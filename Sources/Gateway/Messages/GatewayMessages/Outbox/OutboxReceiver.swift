@@ -121,7 +121,7 @@ final class OutboxReceiver: NodeFeature {
 
     private func store(_ batch: OutboxBatch, of sender: String) async throws(CallError) -> Outcome {
         guard feed.takesMessages else { throw .busy }
-        let now = WallClock.milliseconds
+        let now = UnixTime.now.milliseconds
         let messages = batch.entries.map {
             InboxMessage(
                 receivedAtUnixMilliseconds: now,

@@ -36,7 +36,7 @@ struct OutboxRoute: Sendable {
                 try await outbox.recipients()
             }
         }
-        let now = WallClock.milliseconds
+        let now = UnixTime.now.milliseconds
         let recipients = all.map { recipient in
             let end = now + Int64(recipient.timeLeft / .milliseconds(1))
             return OutboxBody.Recipient(

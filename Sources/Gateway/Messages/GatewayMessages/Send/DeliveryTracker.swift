@@ -45,7 +45,7 @@ final class DeliveryTracker: Sendable {
     }
 
     private func publish(_ id: String, _ copy: SentCopy) {
-        let now = Timestamp.rfc3339(unixMilliseconds: WallClock.milliseconds)
+        let now = Timestamp.rfc3339(unixMilliseconds: UnixTime.now.milliseconds)
         feed.append(.receipt, ReceiptBody(at: now, id: id, result: copy.body))
     }
 
@@ -135,7 +135,7 @@ enum MessageID {
     private static let random = Mutex(RandomWords())
 
     static func now() -> String {
-        let now = UInt64(max(0, WallClock.milliseconds))
+        let now = UInt64(max(0, UnixTime.now.milliseconds))
         return random.withLock { make(unixMilliseconds: now, random: &$0) }
     }
 
@@ -149,7 +149,7 @@ enum MessageID {
         let made = text.utf8.prefix(10).reduce(Int64(0)) { time, digit in
             time << 5 | Int64(alphabet.firstIndex(of: digit) ?? 0)
         }
-        return Double(max(0, WallClock.microseconds - made * 1_000)) / 1_000
+        return Double(max(0, UnixTime.now.microseconds - made * 1_000)) / 1_000
     }
 
     static func make(

@@ -47,11 +47,6 @@ final class IdempotencyStore: Sendable {
     }
 }
 
-extension WallClock {
-    /// Milliseconds since 1970-01-01T00:00:00Z.
-    static var milliseconds: Int64 { microseconds / 1_000 }
-}
-
 /// The idempotency keys of a node without a journal, and the response to each.
 ///
 /// Its rules are those of the journal.

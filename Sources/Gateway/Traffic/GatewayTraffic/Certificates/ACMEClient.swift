@@ -62,11 +62,11 @@ actor ACMEClient {
     }
 
     func directory() async throws(OrderFailure) -> ACMEDirectory {
-        if let known, (0..<Self.directoryTime).contains(WallClock.seconds - known.at) {
+        if let known, (0..<Self.directoryTime).contains(UnixTime.now.seconds - known.at) {
             return known.directory
         }
         let directory = try ACMEDirectory(await fetch(.get, settings.directory))
-        known = (directory, WallClock.seconds)
+        known = (directory, UnixTime.now.seconds)
         return directory
     }
 
@@ -152,7 +152,7 @@ actor ACMEClient {
     private func findAccount() async throws(OrderFailure) -> Session {
         let url = try await directory().newAccount
         let former = try storedAccount()
-        var setup = AccountSetup(former, email: settings.email, at: WallClock.seconds)
+        var setup = AccountSetup(former, email: settings.email, at: UnixTime.now.seconds)
         while true {
             switch setup.step {
             case .lookUp(let pem):
@@ -256,7 +256,7 @@ actor ACMEClient {
 
     /// Reads either form of `Retry-After` (RFC 9110 §10.2.3).
     private static func seconds(ofRetryAfter text: String) -> Int64? {
-        let seconds = Int64(text) ?? HTTPDate.seconds(of: text).map { $0 - WallClock.seconds }
+        let seconds = Int64(text) ?? HTTPDate.seconds(of: text).map { $0 - UnixTime.now.seconds }
         return seconds.map { min(max(0, $0), Int64(Int32.max)) }
     }
 }

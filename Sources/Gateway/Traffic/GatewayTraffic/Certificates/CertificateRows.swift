@@ -47,7 +47,7 @@ extension CertificateFacts {
         duplicates = settings.certificates.duplicates
         emptyFolders = settings.emptyCertificateFolders
         if !duplicates.isEmpty {
-            let untrusted = sites.untrustedHosts(at: WallClock.seconds)
+            let untrusted = sites.untrustedHosts(at: UnixTime.now.seconds)
             untrustedFiles = untrusted.filter(settings.certificates.cover).sorted()
         }
         guard let acme = settings.acme else {

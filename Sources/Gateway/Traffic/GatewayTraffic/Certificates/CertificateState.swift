@@ -132,7 +132,7 @@ extension Moment {
     /// A day is added, so that a steady time of 0 is long ago also just after a boot.
     static var now: Moment {
         Moment(
-            wall: WallClock.seconds,
+            wall: UnixTime.now.seconds,
             steady: MonotonicClock.now.nanoseconds / 1_000_000_000 + 86_400
         )
     }

@@ -129,7 +129,7 @@ final class CertificateStore: Sendable {
                     let ends = certificates(in: file, of: host, trust: trust).map(
                         \.held.summary.until
                     )
-                    if (ends + [file.pausedUntil]).allSatisfy({ $0 < WallClock.seconds }) {
+                    if (ends + [file.pausedUntil]).allSatisfy({ $0 < UnixTime.now.seconds }) {
                         unlink(path(of: host))
                     }
                 }

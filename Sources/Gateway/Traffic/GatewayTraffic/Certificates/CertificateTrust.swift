@@ -79,7 +79,7 @@ extension PublicRoute {
     /// Whether this machine's roots vouch for what a host's visitors are shown; it may read files.
     func hasTrustedCertificate(for host: String) -> Bool {
         let served: PublicSettings = settings
-        let shown: ServerIdentity? = served.certificates.shown(for: host, at: WallClock.seconds)
+        let shown: ServerIdentity? = served.certificates.shown(for: host, at: UnixTime.now.seconds)
         return shown.map((served.acme?.roots ?? systemTrust).vouches) ?? false
     }
 

@@ -103,7 +103,11 @@ struct OrderRun: Sendable {
     private func install(_ pem: String) throws(OrderFailure) {
         let settings = authority.settings
         let certificate = try LoadedCertificate(
-            CertificateRecord(pem: pem, authority: settings.directory, obtained: WallClock.seconds),
+            CertificateRecord(
+                pem: pem,
+                authority: settings.directory,
+                obtained: UnixTime.now.seconds
+            ),
             for: host,
             at: state.path(of: host),
             trust: settings.roots

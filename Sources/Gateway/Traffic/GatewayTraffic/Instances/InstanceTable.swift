@@ -259,7 +259,7 @@ struct InstanceTable: Sendable {
     mutating func miss(_ name: InstanceName, by end: InstanceExit) {
         guard instances(of: name.service).allSatisfy({ $0.servedSince == nil }) else { return }
         let ending: InstanceLosses.Ending = end.isCrash ? .crash(name.id) : .stop
-        losses.add(.init(ending: ending, time: WallClock.seconds), of: name.service)
+        losses.add(.init(ending: ending, time: UnixTime.now.seconds), of: name.service)
     }
 
     private mutating func noteEnd(of name: InstanceName, by end: InstanceExit, at now: Instant) {
@@ -279,7 +279,7 @@ struct InstanceTable: Sendable {
         guard isCrash ? others.allSatisfy({ $0 <= renewal }) : others.isEmpty else { return }
         if isCrash { losses.countCrash(of: name.service, hadServed: true, at: now) }
         let ending: InstanceLosses.Ending = isCrash ? .crash(name.id) : .stop
-        losses.add(.init(ending: ending, time: WallClock.seconds), of: name.service)
+        losses.add(.init(ending: ending, time: UnixTime.now.seconds), of: name.service)
     }
 
     /// Does what follows from the checks, the open requests and the time.

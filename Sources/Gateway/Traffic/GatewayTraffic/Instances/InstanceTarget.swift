@@ -21,7 +21,7 @@ struct InstanceReplica: Sendable {
     /// The last result of `check`.
     var result: CheckResult?
     /// When `health` began, in seconds since 1970.
-    var since: Int64 = WallClock.seconds
+    var since: Int64 = UnixTime.now.seconds
 
     /// Whether the application is healthy by the present check, and not only by an earlier one.
     var isConfirmed: Bool { health.state == .healthy && result != nil && failure == nil }
@@ -48,7 +48,7 @@ struct InstanceReplica: Sendable {
         case .failed(.timeout, _) where application.isBusy: health.add(.busy)
         case .failed(let failure, _): health.add(failure)
         }
-        if health.state.isNews(after: former.state) { since = WallClock.seconds }
+        if health.state.isNews(after: former.state) { since = UnixTime.now.seconds }
         return former != (result, health.state)
     }
 }
@@ -105,7 +105,7 @@ struct InstanceTarget: Sendable {
     mutating func forgetHealth() {
         for index in replicas.indices {
             replicas[index].health = CheckedHealth()
-            replicas[index].since = WallClock.seconds
+            replicas[index].since = UnixTime.now.seconds
         }
     }
 }

@@ -132,7 +132,7 @@ struct InstancesRoute: Sendable {
         body.replacedBy = instance.replacedBy?.text
         body.expires = instance.expiry.map {
             let left: Int64 = ($0 - MonotonicClock.now).nanoseconds / 1_000_000
-            return Timestamp.rfc3339(unixMilliseconds: WallClock.microseconds / 1_000 + left)
+            return Timestamp.rfc3339(unixMilliseconds: UnixTime.now.milliseconds + left)
         }
         return body
     }

@@ -53,7 +53,7 @@ struct LocalInstance: Sendable {
     private var former: [Application] = []
     /// `state` as it was last announced, and since when it holds.
     private(set) var shown: ServiceState = .starting
-    private var sinceUnixSeconds: Int64 = WallClock.microseconds / 1_000_000
+    private var sinceUnixSeconds: Int64 = UnixTime.now.seconds
 
     init(_ serving: InstanceTarget, number: UInt64) {
         self.serving = serving
@@ -126,7 +126,7 @@ struct LocalInstance: Sendable {
         next = nil
         if name == .upstream { serving.endChecks() }
         // Balancers forget the errors of the former address only for another value.
-        sinceUnixSeconds = max(sinceUnixSeconds + 1, WallClock.microseconds / 1_000_000)
+        sinceUnixSeconds = max(sinceUnixSeconds + 1, UnixTime.now.seconds)
     }
 
     private mutating func retire(unusedOf applications: [Application], streamsEnd: Instant? = nil) {
@@ -164,7 +164,7 @@ struct LocalInstance: Sendable {
         if drain != nil, let streamsEnd {
             for application in former { application.setDraining(true, streamsEnd: streamsEnd) }
         }
-        if state.isNews(after: shown) { sinceUnixSeconds = WallClock.seconds }
+        if state.isNews(after: shown) { sinceUnixSeconds = UnixTime.now.seconds }
         shown = state
     }
 }

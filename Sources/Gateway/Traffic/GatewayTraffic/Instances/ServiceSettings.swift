@@ -34,7 +34,7 @@ package struct ServiceSettings: Sendable {
 
     /// What the node announces before the first check.
     private var initialOffers: [ServiceOffer] {
-        let now: Int64 = WallClock.microseconds / 1_000_000
+        let now: Int64 = UnixTime.now.seconds
         let groups: [ServiceName: [InstanceDefinition]] = Dictionary(
             grouping: definitions,
             by: \.name

@@ -85,7 +85,7 @@ struct TargetFactory: Sendable {
                 continue
             }
             if replica.health.state != .healthy { replicas[index].health = CheckedHealth() }
-            replicas[index].since = max(replica.since + 1, WallClock.seconds)
+            replicas[index].since = max(replica.since + 1, UnixTime.now.seconds)
             try recheck(&replicas[index], of: target)
         }
         target.replicas = replicas.sorted { $0.number < $1.number }

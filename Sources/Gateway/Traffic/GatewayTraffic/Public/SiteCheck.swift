@@ -40,7 +40,7 @@ struct SiteCheck: Sendable {
         // A host that only a wildcard serves has no publication.
         for host in settings.maintenance { faults[GatewayFacts.key(of: host)] = .maintenance }
         guard settings.listeners.contains(where: \.isSecure) else { return faults }
-        let now: Int64 = WallClock.seconds
+        let now: Int64 = UnixTime.now.seconds
         let untrusted = route.untrustedHosts(at: now)
         for host in settings.hosts {
             guard let shown = settings.certificates.shown(for: host, at: now) else {

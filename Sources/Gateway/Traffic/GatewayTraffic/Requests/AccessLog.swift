@@ -47,7 +47,7 @@ package final class AccessLog: Sendable {
     }
 
     func add(_ record: AccessRecord) {
-        let clock: Int64 = WallClock.microseconds / 1_000
+        let clock: Int64 = UnixTime.now.milliseconds
         let call: (writer: Writer?, signal: Signal)? = state.withLock { state in
             guard state.writer != nil else { return nil }
             state.lines += 1

@@ -47,7 +47,7 @@ final class RequestMonitor: NodeFeature {
     var visitorTotals: VisitorTotals { visitors.withLock { $0 } }
 
     var latestFailures: [FailedRequests.Entry] {
-        failed.withLock { $0 }.latest(at: WallClock.microseconds / 1_000)
+        failed.withLock { $0 }.latest(at: UnixTime.now.milliseconds)
     }
 
     func tally(of site: SiteKey) -> SiteTally { sites.object(for: site) { SiteTally(site) } }
@@ -150,7 +150,7 @@ final class RequestMonitor: NodeFeature {
         for site: SiteKey?,
         isRepeated: Bool = false
     ) {
-        var entry = FailedRequests.Entry(at: WallClock.microseconds / 1_000, key, failure)
+        var entry = FailedRequests.Entry(at: UnixTime.now.milliseconds, key, failure)
         entry.site = site?.place
         entry.isRepeated = isRepeated
         failed.withLock { $0.add(entry) }
