@@ -78,9 +78,12 @@ extension ContinuousClock.Instant {
     /// Returns once `isDone` holds, at this instant, or when the task is cancelled.
     ///
     /// It polls, so that requests need not signal their end to a shutdown that seldom happens.
-    package func wait(until isDone: () -> Bool) async {
-        while !isDone(), .now < self, !Task.isCancelled {
-            try? await Task.sleep(for: .milliseconds(10))
+    package func wait<Failure>(
+        every pause: Duration = .milliseconds(10),
+        until isDone: () async throws(Failure) -> Bool
+    ) async throws(Failure) {
+        while try await !isDone(), .now < self {
+            guard (try? await Task.sleep(for: pause)) != nil else { return }
         }
     }
 }

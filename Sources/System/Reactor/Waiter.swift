@@ -46,6 +46,16 @@ package struct Waiter<Value: Sendable>: Sendable {
     }
 }
 
+extension Task where Failure == Never {
+    /// `nil` after the timeout, as when a disk hangs; the task goes on.
+    @discardableResult
+    package func value(within timeout: Duration) async -> Success? {
+        await Waiter.value(within: timeout) { finish in
+            Task<Void, Never> { finish(await value) }
+        }
+    }
+}
+
 /// The state of a `Waiter`.
 ///
 /// It is not generic, because each step would look up its types. That took a fifth of the

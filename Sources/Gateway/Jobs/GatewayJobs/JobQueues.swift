@@ -177,8 +177,8 @@ package final class JobQueues: NodeFeature {
 
     private func wait(atMost timeout: Duration, until isDone: (JobHoldings) -> Bool) async {
         let end = ContinuousClock.now + timeout
-        while .now < end, await holdings(within: end - .now).map(isDone) != true {
-            try? await Task.sleep(for: Self.pollInterval)
+        await end.wait(every: Self.pollInterval) {
+            await holdings(within: end - .now).map(isDone) == true
         }
     }
 
@@ -220,18 +220,18 @@ package final class JobQueues: NodeFeature {
         guard driver != nil, otherHolders > 0 || awaitsHolder else { return }
         // Also with an empty disk: another node that leaves would choose this one for its jobs.
         try? await announce(.draining)
-        let end: ContinuousClock.Instant? = timeout.map { .now + $0 }
+        let end = ContinuousClock.now + (timeout ?? .seconds(Int32.max))
         var progress = HandoverProgress()
-        while case let limit = min(progress.stall, end ?? progress.stall), .now < limit {
+        await end.wait(every: Self.pollInterval) {
+            let limit: ContinuousClock.Instant = min(progress.stall, end)
             // A busy disk answers late, which is no stall.
-            if let held = await holdings(within: limit - .now) {
-                if isHandedOver(held), otherHolders > 0 || held.isEmpty || !awaitsHolder { return }
-                if progress.note(held) {
-                    logger.info("handing jobs over", metadata: ["count": "\(held.jobs)"])
-                    whenAdvancing()
-                }
+            guard let held = await holdings(within: limit - .now) else { return limit <= .now }
+            if isHandedOver(held), otherHolders > 0 || held.isEmpty || !awaitsHolder { return true }
+            if progress.note(held) {
+                logger.info("handing jobs over", metadata: ["count": "\(held.jobs)"])
+                whenAdvancing()
             }
-            try? await Task.sleep(for: Self.pollInterval)
+            return progress.stall <= .now
         }
     }
 
@@ -314,15 +314,5 @@ private struct HandoverProgress {
         guard reported.map({ latest - $0 >= Self.reportPause }) ?? true else { return false }
         reported = latest
         return true
-    }
-}
-
-extension Task where Failure == Never {
-    /// `nil` after the timeout, because the driver's disk may hang; the task goes on.
-    @discardableResult
-    func value(within timeout: Duration) async -> Success? {
-        await Waiter.value(within: timeout) { finish in
-            Task<Void, Never> { finish(await value) }
-        }
     }
 }

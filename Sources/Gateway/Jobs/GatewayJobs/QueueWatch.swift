@@ -4,6 +4,7 @@ package import GatewayAPI
 import GatewayCluster
 import JobQueue
 import Memberlist
+import Reactor
 import Synchronization
 
 /// What a node has found out about queues; the metrics and the findings are made of it.

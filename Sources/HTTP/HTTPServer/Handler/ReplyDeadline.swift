@@ -45,12 +45,12 @@ extension Reply {
         case .now(let response): return (response, true)
         case .stream: return nil
         case .parked(_, let deadline, let check):
-            let end = ContinuousClock.now + min(deadline, limit)
-            while ContinuousClock.now < end, !Task.isCancelled {
-                if let response = check(false) { return (response, true) }
-                try? await Task.sleep(for: lookInterval)
+            var response: Response?
+            await (ContinuousClock.now + min(deadline, limit)).wait(every: lookInterval) {
+                response = check(false)
+                return response != nil
             }
-            return check(true).map { ($0, true) }
+            return (response ?? check(true)).map { ($0, true) }
         case .later(let time, let whenGone, let onDeadline):
             let alarm = Task {
                 var deadline = ReplyDeadline(at: MonotonicClock.now + min(time, limit))

@@ -31,12 +31,13 @@ final class NodeProbe: Sendable {
 
     func ask() async throws(Problem) -> Answer {
         let start: Instant = MonotonicClock.now
-        let waiter = Waiter<Bool>()
-        access.report { [self] report in
-            if let report { keep(report) }
-            waiter.finish(with: report != nil)
+        let isRunning: Bool? = await Waiter.value(within: Deadline.nodeTimeout) { finish in
+            access.report { [self] report in
+                if let report { keep(report) }
+                finish(report != nil)
+            }
         }
-        if await waiter.wait(within: Deadline.nodeTimeout) == false { throw .nodeStopped }
+        if isRunning == false { throw .nodeStopped }
         // On a busy host, this task may wake up late although the report came in time.
         guard let (report, time) = latest.withLock({ $0 }) else { throw .nodeNotReached }
         return (report, time >= start ? nil : MonotonicClock.now - time)

@@ -139,10 +139,8 @@ final class FindingCollector: Sendable {
             return true
         }
         if isDue { access.node.exchangeTables(with: member.name) }
-        let limit: Instant = min(end, now + Self.exchangeTime)
-        while wanted > heard(), MonotonicClock.now < limit, !Task.isCancelled {
-            try? await Task.sleep(for: .milliseconds(20))
-        }
+        let limit = ContinuousClock.now + min(end - now, Self.exchangeTime)
+        await limit.wait(every: .milliseconds(20)) { wanted <= heard() }
         return heard()
     }
 

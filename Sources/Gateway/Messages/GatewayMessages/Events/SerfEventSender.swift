@@ -4,6 +4,7 @@ import GatewayCluster
 import GatewayRequests
 import HTTPServer
 import Memberlist
+import Reactor
 import Serf
 import Synchronization
 
@@ -26,12 +27,16 @@ final class SerfEventSender: Sendable {
     func send(_ event: UserEvent) async throws(Problem) -> UInt64 {
         if let time = try await queue(event) { return time }
         defer { waiting.subtract(1, ordering: .relaxed) }
-        let mayWait = waiting.add(1, ordering: .relaxed).newValue <= Self.waitingLimit
-        let end = ContinuousClock.now + Self.longestWait
-        while mayWait, (try? await Task.sleep(for: Self.pause)) != nil, .now < end {
-            if let time = try await queue(event) { return time }
+        var time: UInt64?
+        if waiting.add(1, ordering: .relaxed).newValue <= Self.waitingLimit {
+            let end = ContinuousClock.now + Self.longestWait
+            try await end.wait(every: Self.pause) { () async throws(Problem) in
+                time = try await queue(event)
+                return time != nil
+            }
         }
-        throw .serf(.gossipBusy, payloadBytes: event.payload.count)
+        guard let time else { throw .serf(.gossipBusy, payloadBytes: event.payload.count) }
+        return time
     }
 
     /// `nil` while gossip is busy.
@@ -62,9 +67,7 @@ final class SerfEventSender: Sendable {
 
     /// Waits until gossip has carried the events; polls, because its queue reports no changes.
     func waitUntilSent(by deadline: ContinuousClock.Instant) async {
-        while .now < deadline, await isSending {
-            guard (try? await Task.sleep(for: Self.pause)) != nil else { return }
-        }
+        await deadline.wait(every: Self.pause) { await !isSending }
     }
 
     /// Whether events of this node may still wait to be gossiped.

@@ -276,9 +276,10 @@ extension JournalStore {
     package func perform<Answer>(_ operation: JournalOperation<Answer>, within timeout: Duration)
         async -> Answer?
     {
-        let waiter = Waiter<Result<Answer, JournalError>>()
-        perform(operation) { waiter.finish(with: $0) }
-        return try? await waiter.wait(within: timeout)?.get()
+        let result: Result<Answer, JournalError>? = await Waiter.value(within: timeout) {
+            perform(operation, $0)
+        }
+        return try? result?.get()
     }
 
     /// Performs an operation for a route.
