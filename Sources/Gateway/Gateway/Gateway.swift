@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Findings
 import GatewayCluster
 import GatewayMessages
 package import GatewayRequests
@@ -181,11 +182,10 @@ package final class Gateway: Sendable {
         for listener in listeners { listener.update(settings, core.node?.traffic) }
     }
 
-    package func note(needsRestart: Bool) { core.node?.note(needsRestart: needsRestart) }
-
-    /// `lacksGuard` says whether a refused file has a new guard of a site; `nil` for no news.
-    package func note(reloadFailure: String?, lacksGuard: Bool? = nil) {
-        core.node?.note(reloadFailure: reloadFailure, lacksGuard: lacksGuard)
+    /// Only one task may change it.
+    package var reloadState: ReloadState {
+        get { core.node?.reloadState ?? ReloadState() }
+        set { core.node?.reloadState = newValue }
     }
 
     /// Runs `work` between the changes that clients and members make to the keyring.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Counting
+import Findings
 import GatewayCluster
 import GatewayHealth
 import GatewayJobs
@@ -28,7 +29,7 @@ final class NodeFeatures: Sendable {
     private let settings: GatewaySettings
     private let admission: AccessControl
     private let hooks: GatewayHooks
-    private let reloads = ReloadResult()
+    private let reloads = ReloadReport()
     private let diagnosis: DiagnosisRoutes
     private let all: [any NodeFeature]
 
@@ -179,12 +180,12 @@ final class NodeFeatures: Sendable {
 
     func membersChanged() { for feature in all { feature.membersChanged() } }
 
-    func note(needsRestart: Bool) { reloads.note(needsRestart: needsRestart) }
-
-    func note(reloadFailure: String?, lacksGuard: Bool?) {
-        if let lacksGuard { reloads.note(lacksGuard: lacksGuard) }
-        reloads.note(failure: reloadFailure)
-        diagnosis.checkSoon()
+    var reloadState: ReloadState {
+        get { reloads.state }
+        set {
+            reloads.state = newValue
+            diagnosis.checkSoon()
+        }
     }
 
     /// Answers the requests that wait for jobs, for a consumer's messages or for a delivery.

@@ -57,12 +57,7 @@ package struct NodeFacts: Sendable {
     package var healthScore: Int = 0
     /// Whether members have fallen silent lately, which worsens the health score as well.
     package var hasSilentMembers: Bool = false
-    /// Why a setting or certificate was not loaded.
-    package var reloadFailure: String?
-    /// Whether the settings that were not loaded have a guard of a site that is not in force.
-    package var lacksGuard: Bool = false
-    /// Whether the last reload has read settings that only a restart applies.
-    package var needsRestart: Bool = false
+    package var reload = ReloadState()
     /// Whether the disk for the bodies of slow visitors hangs.
     package var isBufferHanging: Bool = false
     /// The gateways that publish a service of this node, and that its rules refuse; by service.

@@ -66,14 +66,14 @@ enum NodeRules {
     }
 
     private static func reload(_ node: NodeFacts) -> [FindingBody] {
-        guard let reason = node.reloadFailure else { return [] }
+        guard let reason = node.reload.failure else { return [] }
         return [
             FindingBody(
                 .reloadFailed,
-                as: node.lacksGuard ? .error : nil,
+                as: node.reload.lacksGuard ? .error : nil,
                 of: node.name,
                 "\(node.name) could not load "
-                    + (node.lacksGuard
+                    + (node.reload.lacksGuard
                         ? "its settings, and serves a site without their new guard."
                         : "a setting or certificate; its next start may fail."),
                 advice: "On \(node.name), correct this and reload again: \(reason)."
@@ -82,7 +82,7 @@ enum NodeRules {
     }
 
     private static func restart(_ node: NodeFacts) -> [FindingBody] {
-        guard node.needsRestart else { return [] }
+        guard node.reload.needsRestart else { return [] }
         return [
             FindingBody(
                 .restartNeeded,

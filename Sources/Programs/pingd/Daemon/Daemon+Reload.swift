@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Dispatch
+import Findings
 import Gateway
 import GatewayCluster
 import GatewayRequests
@@ -84,7 +85,7 @@ extension Daemon {
         for setting in applied { setting.copy(next, &current) }
         // A setting that the node has refused is a failure, which a restart does not mend.
         let refusals: Int = next.reloadableChanges(from: current, except: []).count
-        gateway.note(needsRestart: next.differences(from: current).count > refusals)
+        gateway.reloadState.needsRestart = next.differences(from: current).count > refusals
         logReload(of: applied, wanted: next, current: current, gateway)
         return reportCertificates(of: next) ?? keys.refusal ?? ofTags ?? ofServices
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Dispatch
+import Findings
 import Gateway
 import GatewayCluster
 import GatewayMessages
@@ -151,7 +152,7 @@ struct Daemon: Sendable {
         do { gateway = try Gateway.start(core, publishing: configuration.published) } catch {
             throw StartFailure(error)
         }
-        gateway.note(reloadFailure: reportCertificates(of: configuration))
+        gateway.reloadState.finish(failure: reportCertificates(of: configuration))
         let adoptForwards: () -> Void = try configuration.prepareForwards(at: gateway)
         adoptForwards()
         guard let reason = gateway.replaceServices(configuration.serviceSettings) else {
@@ -249,7 +250,6 @@ struct Daemon: Sendable {
         // With `--join-once` the node is ready when it has joined.
         if !configuration.joinOnce { becomeReady(status(of: node)) }
         var reloads = ReloadQueue()
-        var record = ReloadRecord()
         for await event in events {
             switch event {
             case .stop(let signal):
@@ -266,15 +266,12 @@ struct Daemon: Sendable {
                 if reloads.add(request) { readSettings() }
             case .settingsRead(let reading):
                 let failure: String? = await reload(&current, reading, node, gateway)
-                record.note(reloadFailure: failure)
-                let lacksGuard: Bool = failure != nil && reading.guards.exceed(current.guards)
-                gateway.note(reloadFailure: record.failure, lacksGuard: lacksGuard)
+                let hasNewGuard: Bool = reading.guards.exceed(current.guards)
+                gateway.reloadState.finish(failure: failure, hasNewGuard: hasNewGuard)
                 finishReload(&reloads, failure: failure, status: status(of: node))
             case .passwordsRead(let reading):
-                guard
-                    record.note(failure: adopt(reading, in: &current, gateway), of: reading.path)
-                else { continue }
-                gateway.note(reloadFailure: record.failure)
+                let failure: String? = adopt(reading, in: &current, gateway)
+                gateway.reloadState.passwordFailures[reading.path] = failure
             case .joinEnded(let report):
                 logFailures(of: report)
                 if report.contacted == 0 { return .nobodyReached }

@@ -99,25 +99,3 @@ extension Daemon {
         return nil
     }
 }
-
-/// Whether the node runs with what its files say, as far as it has read them.
-struct ReloadRecord {
-    private var reloadFailure: String?
-    /// What is wrong with each password file that was not loaded, by its path.
-    private var flaws: [String: String] = [:]
-
-    var failure: String? { reloadFailure ?? flaws.values.min() }
-
-    /// A reload reads the password files too.
-    mutating func note(reloadFailure: String?) {
-        self.reloadFailure = reloadFailure
-        if reloadFailure == nil { flaws = [:] }
-    }
-
-    /// Returns whether that changes `failure`.
-    mutating func note(failure flaw: String?, of path: String) -> Bool {
-        let former: String? = failure
-        flaws[path] = flaw
-        return failure != former
-    }
-}

@@ -44,8 +44,6 @@ extension NodeFacts {
         latest = growth.latest?.facts
         sinceForming = growth.sinceForming?.facts
         waitingMessages = gauges[.messagesWaiting]
-        lacksGuard = gauges[.guardRefused] > 0
-        needsRestart = gauges[.restartNeeded] > 0
         storage = journal?.facts
         storage?.isFull = gauges[.inboxFull] > 0
         storage?.isOutdated = gauges[.journalOutdated] > 0

@@ -103,7 +103,7 @@ package struct SelfCheck: Sendable {
     let editor: MetadataEditor
     let nodeProbe: NodeProbe
     var overridingKeyring: String?
-    package var reloads: ReloadResult?
+    package var reloads: ReloadReport?
     let recent = RecentCounts(start: MonotonicClock.now)
     let api = APIWatch()
     private let probe = JournalProbe()
@@ -217,7 +217,7 @@ package struct SelfCheck: Sendable {
 
     private func addOwnParts(to facts: inout NodeFacts) {
         facts.overridingKeyring = overridingKeyring
-        facts.reloadFailure = reloads?.failure
+        facts.reload = reloads?.state ?? ReloadState()
         facts.apiFailures = api.failures
         facts.refusedTokens = tokens.persisting(at: MonotonicClock.now)
         facts.droppedTags = editor.present.dropped(of: [.sites, .lostServices])
