@@ -154,7 +154,7 @@ extension JournalTransaction {
             message.topic = try row.optionalName(8)
             let sum: Int64 = try row.integer(9)
             let seal: UInt32 = try row.integer(10) == 0 ? 0 : Seal.of(row.number(0))
-            if seal != 0 || sum != Seal.missingChecksum, sum != message.checksum(seal: seal) {
+            if Seal.isChecksum(sum, seal: seal), sum != message.checksum(seal: seal) {
                 message.markDamaged()
                 if sum != Self.damagedSum { damage?.note(.deadLetter(number: try row.number(0))) }
             }

@@ -95,7 +95,7 @@ final class JobRow: Sendable {
         }
         let stored: Int64 = try row.integer(5)
         let seal: UInt32 = isSealed ? Seal.of(job: ids.end) : 0
-        let isChecked: Bool = isSealed || stored != Seal.missingChecksum
+        let isChecked: Bool = Seal.isChecksum(stored, seal: seal)
         let single = StoredContents.Single(
             checksum: isChecked ? UInt32(truncatingIfNeeded: stored) ^ seal : nil,
             attributeBytes: try row.count(6)

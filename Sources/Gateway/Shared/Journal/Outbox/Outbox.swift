@@ -85,7 +85,7 @@ extension JournalOperation {
                 )
                 let sum: Int64 = try row.integer(7)
                 let seal: UInt32 = try row.integer(8) == 0 ? 0 : Seal.of(message: message.message)
-                if seal != 0 || sum != Seal.missingChecksum {
+                if Seal.isChecksum(sum, seal: seal) {
                     let checksum = MessageChecksum(topic: message.topic)
                     message.isDamaged = checksum.of(payload[...], seal: seal) != sum
                 }

@@ -34,6 +34,11 @@ enum Seal {
     /// 2^64 divided by the golden ratio, which spreads neighbouring numbers far apart.
     private static let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
 
+    /// Whether a row's column `checksum` has one; `seal` is 0 for a row without a seal.
+    static func isChecksum(_ stored: Int64, seal: UInt32) -> Bool {
+        seal != 0 || stored != missingChecksum
+    }
+
     static func of(_ number: UInt64) -> UInt32 { UInt32((number &* factor) >> 32) | 1 }
 
     static func of(job id: Job.ID) -> UInt32 {
