@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Pauses between tries that double from the first to the longest.
+/// Exponential back-off: pauses between tries that double from the first to the longest.
 package struct Backoff: Equatable, Sendable {
     package let first: Duration
     package let longest: Duration

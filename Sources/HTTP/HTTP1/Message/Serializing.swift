@@ -103,7 +103,9 @@ extension HeaderFields {
 }
 
 extension ServerResponse {
-    /// The same with `Date`; the connection adds the length and the request's ID.
+    /// Lends `Date`, and the other fields that HTTP/2 allows.
+    ///
+    /// The connection adds the length and the request's ID.
     package func forEachFieldOfHTTP2(_ read: HeaderFields.FieldReader) {
         fields.withDate(or: date) { value in
             ("date" as StaticString).withBytes { read($0, value) }

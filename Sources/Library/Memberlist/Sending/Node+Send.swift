@@ -95,7 +95,7 @@ package struct MessageRequest: Sendable {
     package var confirm = Confirmation.sent
     /// Whether a stream waits until the peer has read it, so that the next cannot overtake it.
     package var isOrdered: Bool = false
-    /// The node sends the message only if it is the first to take the claim.
+    /// Keeps the node from sending a message whose client has already got a timeout.
     package var claim: RequestClaim?
     /// Receives each change of a copy's status after the order has completed, with the copy's index
     /// in the deliveries.

@@ -138,7 +138,7 @@ struct ServeOptions: ParsableArguments {
         list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
     }
 
-    /// Has the command answer what comes, until there has been enough, or until a signal.
+    /// Runs the command for each call or query, until `--count` is reached or a signal comes.
     fileprivate func serve(
         _ work: ServedWork,
         _ names: [String],

@@ -61,7 +61,7 @@ struct LeaveCommand: NodeCommand {
             waiting: NodeClient.grace + (handOver ?? .zero) * 2
         )
         session.show(answer.bytes) { "left\n" }
-        // Workers and senders have gone on meanwhile.
+        // Clients may have added or finished jobs since the warning, so its numbers may be old.
         if let sentence = answer.body.stranded?.sentence, !before.sentences.contains(sentence) {
             session.console.complain("now " + sentence)
         } else if hadOwnJobs, answer.body.stranded?.jobs == 0 {

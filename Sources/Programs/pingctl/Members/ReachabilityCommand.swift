@@ -38,7 +38,7 @@ struct ReachabilityCommand: NodeCommand {
 
     static let acceptsNodeOption = true
 
-    /// How often the node is asked for what has ended.
+    /// The time between two requests for the node's latest probes.
     private static let interval = Duration.milliseconds(200)
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {

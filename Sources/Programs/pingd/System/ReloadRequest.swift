@@ -12,7 +12,7 @@ import Terminal
 struct ReloadRequest: Equatable, Sendable {
     /// The signal of the answer, which a process that does not wait for it ignores.
     private static let answerSignal: Int32 = SIGURG
-    /// The values of the signals.
+    /// The numbers that a signal carries: one for the request, and one for each result.
     private static let (asking, reloaded, failed): (Int32, Int32, Int32) = (0x7069_6E67, 1, 2)
     /// The `si_code` of a signal that has a value.
     private static let queued = Int32(SI_QUEUE)

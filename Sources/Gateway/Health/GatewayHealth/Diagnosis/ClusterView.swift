@@ -36,7 +36,7 @@ struct ClusterView: Equatable, Sendable {
     var unchecked: [String] = []
     /// The living members; `nil` if the asker knows the same, or there are too many.
     var members: [String]?
-    /// Members whose state has changed lately, if `members` has names.
+    /// The members whose change of state others may not know yet; sent only with `members`.
     var unsettled: [String] = []
     var refusedReturns = RefusedReturns()
     /// Whether the member has a part of a job queue, or cannot tell.

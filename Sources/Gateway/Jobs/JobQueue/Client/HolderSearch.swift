@@ -49,7 +49,7 @@ struct SearchView {
     let now: Instant
 }
 
-/// Asks the first holder, then the second, until one has carried a request out.
+/// Failover: asks the first holder, then the second, until one has carried a request out.
 ///
 /// Each request may be repeated at another holder: ids are chosen before, and a lease whose reply
 /// is lost ends by itself.

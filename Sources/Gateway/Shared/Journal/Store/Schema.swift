@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The tables, as steps from each version to the next.
+/// The tables, as a migration from each format to the next.
 enum Schema {
     /// `PRAGMA application_id` of a journal: "ping".
     static let applicationID: Int64 = 0x7069_6e67

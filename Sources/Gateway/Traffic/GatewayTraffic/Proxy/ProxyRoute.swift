@@ -16,7 +16,7 @@ struct ProxyRoute: Sendable {
     /// Which requests of a server are proxied.
     enum Scope: Equatable, Sendable {
         case all
-        /// Those for this host.
+        /// Only the requests with this name in `Host`.
         case host(String)
         /// None, because clients reach the applications at this address.
         case elsewhere(String)

@@ -2,7 +2,7 @@
 
 import HTTP1
 
-/// A path as the most lenient server reads it.
+/// Path normalisation: a path as the most lenient server reads it.
 ///
 /// Such a server decodes more than once, takes a backslash for a slash, drops parameters after a
 /// semicolon, and skips empty segments.

@@ -8,7 +8,7 @@ import Reactor
 import ServiceRouting
 import Synchronization
 
-/// Checks the passwords of visitors on a thread of its own, and limits the wrong ones.
+/// Basic authentication: checks passwords on a thread of its own, and limits the wrong ones.
 ///
 /// Many people may share an address, so only a *new* wrong password counts as a guess. The
 /// passwords of one source are checked one after the other, and the sources take turns. Beyond its

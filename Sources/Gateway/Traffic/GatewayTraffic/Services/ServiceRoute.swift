@@ -220,7 +220,7 @@ final class RouteInstance: Sendable {
     /// Whether the instance is at this node.
     let isLocal: Bool
     let series: TrafficSeries
-    /// The application of a local instance, as `LocalServices` has last found it.
+    /// Caches where a local instance's requests go, so that they need not ask `LocalServices`.
     let admission = Mutex<AdmissionCache.Entry?>(nil)
 
     fileprivate init(_ key: InstanceKey, of service: ServiceName, isLocal: Bool) {

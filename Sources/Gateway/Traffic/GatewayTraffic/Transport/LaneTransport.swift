@@ -183,7 +183,7 @@ final class LaneTransport: Transport {
     }
 }
 
-/// Counts the bytes of a body that comes over a lane, so that the sender may send as many more as
+/// Back pressure for a body that comes over a lane: the sender may send as many more bytes as
 /// have left this node.
 struct FlowCredit: Sendable {
     private static let step: Int = 16 * 1024
