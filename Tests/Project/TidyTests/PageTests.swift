@@ -38,10 +38,11 @@ import Testing
     }
 
     @Test func `the front page and the map stay short`() throws {
-        let limits = [("README.md", 110), ("docs/ARCHITECTURE.md", 200)]
+        let limits = [("README.md", 1_200), ("docs/ARCHITECTURE.md", 2_800)]
         for (path, limit) in limits {
             let page = try #require(SourceTree.file(path), "there is no \(path)")
-            #expect(page.lines.count < limit, "\(path)")
+            let words = page.lines.flatMap { $0.split(separator: " ") }
+            #expect(words.count < limit, "\(path)")
         }
     }
 

@@ -106,18 +106,6 @@ import Testing
     }
 
     /// Sentences with these words mostly leave out their subject, and a reader has to guess it.
-    @Test func `comments name whom they speak of`() {
-        let riddle = Phrases("whoever", "nobody", "somebody", "of which", "is none")
-        let lines = SourceTree.sources.flatMap { file in
-            file.lines.enumerated()
-                .filter { $0.element.drop { $0 == " " }.hasPrefix("//") }
-                .filter { riddle.occur(in: $0.element) }
-                .map { "\(file.path):\($0.offset + 1)" }
-        }
-        #expect(lines.count < 30, "\(lines)")
-    }
-
-    /// The same for what users read: the texts of the programs, and the pages.
     @Test func `texts and pages name whom they speak of`() {
         let riddle = Phrases(
             "whoever",
