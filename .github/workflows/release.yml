@@ -3,6 +3,10 @@ name: Release
 on:
   push:
     tags: ["v*"]
+  # A weekly rehearsal keeps the release's checks working between releases.
+  schedule:
+    - cron: "0 3 * * 0"
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
@@ -20,8 +24,9 @@ jobs:
           fetch-depth: 0
       # The checkout belongs to another user than the container's.
       - run: git config --global --add safe.directory "$PWD"
-      - run: scripts/release
+      - run: scripts/release ${{ github.event_name != 'push' && '--rehearse' || '' }}
       - uses: actions/upload-artifact@v4
+        if: github.event_name == 'push'
         with:
           name: pingd-${{ github.ref_name }}
           path: .build/release-*/

@@ -5,6 +5,8 @@ Refuses a version with -dev, and a changelog that has no date for it. Records wh
 promises in Tests/Released, and commits that. Then it runs the checks for which CI has no time, and
 builds the archives, the packages and the image into .build/release-VERSION.
 
+With --rehearse it runs those checks and builds on any commit, and records and tags nothing.
+
 That takes three hours or more on two cores, and needs root. A step that has passed runs again only
 if one of its inputs has changed, so the same command goes on after an interruption or a mend.
 """
@@ -26,6 +28,7 @@ from typing import NoReturn
 
 from lab.releases import commit_of
 
+VERSION_FILE = "Sources/Gateway/Shared/GatewayAPI/Node.swift"
 PROGRAMS = ("Package.swift", "Sources", "openapi.yaml", "scripts/parts/build.bash",
             "scripts/parts/embedding")
 # The pages are left out, since CI checks them for every commit.
@@ -78,6 +81,10 @@ STEPS = [
          'scripts/soak --proxies --libraries "$work/nghttp2/lib"', CAMPAIGNS),
     Step("api", "scripts/soak --api", (*CAMPAIGNS, "Tests/Released")),
     Step("stack", "scripts/soak --stack --minutes 30", CAMPAIGNS),
+    # The last of two options counts.
+    Step("exclusivity", '(export PINGD_SCRATCH="$work/checked" && source scripts/parts/build.bash '
+         '&& release_build -Xswiftc -enforce-exclusivity=checked --product pingd) && '
+         'scripts/soak --load --minutes 5 --pingd "$work/checked/release/pingd"', CAMPAIGNS),
     Step("swift-test", "swift test", TESTS),
     *sanitizer_steps("threads", "thread"),
     *sanitizer_steps("addresses", "address"),
@@ -104,31 +111,38 @@ def first_match(pattern: str, path: str) -> str:
     return re.findall(pattern, Path(path).read_text(), re.MULTILINE)[0]
 
 
-def checked_versions() -> tuple[str, str]:
-    """Returns this version and the one before it. Refuses a commit that is not ready."""
+def releases() -> list[str]:
+    """The headings of the changelog, the newest first."""
+    return re.findall(r"^## (.*)", Path("CHANGELOG.md").read_text(), re.MULTILINE)
+
+
+def committed_version() -> str:
     if git("status", "--porcelain") or not git("rev-parse", "HEAD"):
         refuse("there are files that are not committed; commit or stash them")
-    source = "Sources/Gateway/Shared/GatewayAPI/Node.swift"
-    version = first_match(r'static let text = "(.*)"', source)
-    if not re.fullmatch(r"\d+\.\d+\.\d+", version):
-        refuse(f"the version is {version}; set that of the release in {source} and openapi.yaml")
+    version = first_match(r'static let text = "(.*)"', VERSION_FILE)
     if (described := first_match(r"^  version: (.*)", "openapi.yaml")) != version:
         refuse(f"openapi.yaml has the version {described}, but the programs have {version}")
-    heading, earlier = re.findall(r"^## (.*)", Path("CHANGELOG.md").read_text(), re.MULTILINE)[:2]
+    return version
+
+
+def require_release(version: str) -> None:
+    """Refuses a commit that cannot be tagged."""
+    if not re.fullmatch(r"\d+\.\d+\.\d+", version):
+        refuse(f"the version is {version}; set that of the release in {VERSION_FILE} and "
+               "openapi.yaml, or use --rehearse")
     try:
-        datetime.datetime.strptime(heading, f"{version} (%Y-%m-%d)")
+        datetime.datetime.strptime(releases()[0], f"{version} (%Y-%m-%d)")
     except ValueError:
-        refuse(f'CHANGELOG.md begins with "{heading}"; make that '
+        refuse(f'CHANGELOG.md begins with "{releases()[0]}"; make that '
                f'"{version} ({datetime.date.today()})"')
     tagged = git("rev-list", "--max-count=1", commit_of(version), "--")
     if tagged and tagged != git("rev-parse", "HEAD"):
         refuse(f"{version} is released already, as {tagged[:8]}; choose the next version")
-    return version, earlier.split()[0]
 
 
 class Release:
     def __init__(self, has_own_bases: bool) -> None:
-        self.version, earlier = checked_versions()
+        self.version, earlier = committed_version(), releases()[1].split()[0]
         self.output = Path(f".build/release-{self.version}").resolve()
         self.work = Path(f".build/releasing-{self.version}").resolve()
         self.environment = os.environ | {
@@ -198,6 +212,8 @@ def main() -> None:
                     formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--own-bases", action="store_true",
                         help="make the image's bases here, instead of pulling them")
+    parser.add_argument("--rehearse", action="store_true",
+                        help="run the steps also on a version with -dev, and make no release")
     parser.add_argument("--list", action="store_true",
                         help="only check the commit, and say which steps have passed")
     parser.add_argument("--only", action="append", metavar="STEP",
@@ -205,6 +221,12 @@ def main() -> None:
                         help="run only this step, and make no release; repeatable")
     options = parser.parse_args()
     release = Release(options.own_bases)
+    if not options.rehearse:
+        require_release(release.version)
+    elif RECORD.name in (options.only or []):
+        refuse("a rehearsal records nothing; leave out --only record", 64)
+    else:
+        steps.remove(RECORD)
     if options.list:
         for step in steps:
             print(f"{step.name:20}{'passed' if release.has_passed(step) else 'to do'}")
@@ -220,7 +242,7 @@ def main() -> None:
     for step in steps:
         if not options.only or step.name in options.only:
             release.run(step)
-    if not options.only:
+    if not options.only and not options.rehearse:
         release.finish()
 
 
