@@ -3,7 +3,8 @@
 
 Drawn sequences of actions go to pingd and to moto. Celery runs its tasks in a calm cluster, and as
 many while a holder is killed, another is wiped, and a node restarts or is upgraded. The recipe runs
-tasks of half its timeout while each node is restarted in turn. The clients come from PyPI.
+tasks of half its timeout while each node is restarted in turn. A worker also rejects a task that
+fails, and one that it does not know. The clients come from PyPI.
 
 Fails if a task is lost, or runs twice without a fault; or if an answer differs from moto's without
 a reason that comparison.py of this campaign lists.

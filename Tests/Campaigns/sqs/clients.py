@@ -53,6 +53,48 @@ def both_protocols(site: Site) -> None:
     equal(site.api(1, "/queues/limited")["dead"], 1, "dead letters by the queue's attempts")
 
 
+def settings(site: Site) -> None:
+    """Each attribute that stands for a setting does so in both directions."""
+    sqs, path = client(site.url(1)), "/queues/mapped/settings"
+    pairs = {"VisibilityTimeout": "lease", "DelaySeconds": "delay", "MessageRetentionPeriod": "ttl",
+             "ReceiveMessageWaitTimeSeconds": "sqsWait"}
+
+    def policy(count: int) -> dict:
+        return {"RedrivePolicy": json.dumps({
+            "deadLetterTargetArn": "arn:aws:sqs:us-east-1:1:dead", "maxReceiveCount": count})}
+
+    def read(*names: str) -> dict:
+        return sqs.get_queue_attributes(
+            QueueUrl="mapped", AttributeNames=names).get("Attributes", {})
+
+    times = dict(zip(pairs, ["0", "2", "60", "4"], strict=True))
+    sqs.create_queue(QueueName="mapped", Attributes=times | policy(5))
+    stored = site.api(2, path)
+    equal([stored[name] for name in [*pairs.values(), "attempts"]], ["0s", "2s", "1m", "4s", 5],
+           "the settings")
+    equal([error_of(sqs.create_queue, QueueName="mapped", Attributes=policy(count))
+           for count in (5, 6)], [None, "QueueAlreadyExists"], "further creations")
+    site.api(2, path, dict(zip(pairs.values(), ["6s", "7s", "2m", "9s"], strict=True))
+             | {"attempts": 10}, "PATCH")
+    equal(read(*pairs), dict(zip(pairs, ["6", "7", "120", "9"], strict=True)), "the attributes")
+    told = json.loads(read("All")["RedrivePolicy"])
+    equal(told["maxReceiveCount"], 10, "the policy's count")
+    equal(error_of(sqs.purge_queue, QueueUrl=told["deadLetterTargetArn"].split(":")[-1]),
+           "InvalidParameterValue", "a purge of the policy's target")
+    sqs.set_queue_attributes(QueueUrl="mapped", Attributes=policy(2))
+    equal(site.api(2, path)["attempts"], 2, "the attempts")
+    sqs.set_queue_attributes(QueueUrl="mapped", Attributes={"RedrivePolicy": ""})
+    equal((site.api(2, path).get("attempts"), read("RedrivePolicy")), (None, {}), "no policy")
+
+    # A receipt handle is a token, and a token is a receipt handle.
+    for body in "ab":
+        sqs.send_message(QueueUrl="handles", MessageBody=body)
+    site.api(2, "/queues/handles/ack", {"tokens": [take(sqs, "handles")["ReceiptHandle"]]})
+    job = site.api(2, "/queues/handles/lease", method="POST")["jobs"][0]
+    sqs.delete_message(QueueUrl="handles", ReceiptHandle=job["token"])
+    expect("both deletions", lambda: site.api(1, "/queues/handles")["bytes"] == 0)
+
+
 def visibility(site: Site) -> None:
     sqs = client(site.url(2))
     queue = sqs.create_queue(QueueName="slow", Attributes={
@@ -90,7 +132,7 @@ def limits(site: Site) -> None:
            (True, hashlib.md5(largest.encode()).hexdigest()), "the largest body")
     half = [{"Id": name, "MessageBody": "a" * 600_000} for name in "ab"]
     big = {"a": {"DataType": "Binary", "BinaryValue": bytes(50_000)}}
-    send, create = sqs.send_message, sqs.create_queue
+    send, create, change = sqs.send_message, sqs.create_queue, sqs.set_queue_attributes
     for code, action, parameters in [
         ("InvalidParameterValue", send, {"MessageBody": largest + "a"}),
         ("InvalidParameterValue", send, {"MessageBody": "a", "MessageAttributes": big}),
@@ -99,7 +141,8 @@ def limits(site: Site) -> None:
         ("AWS.SimpleQueueService.BatchRequestTooLong", sqs.send_message_batch, {"Entries": half}),
         (UNSUPPORTED, send, {"MessageBody": "a", "MessageGroupId": "g"}),
         (UNSUPPORTED, sqs.tag_queue, {"Tags": {"a": "b"}}),
-        (UNSUPPORTED, sqs.set_queue_attributes, {"Attributes": {"RedrivePolicy": "{}"}}),
+        ("InvalidParameterValue", change, {"Attributes": {"RedrivePolicy": "{}"}}),
+        ("InvalidAttributeValue", change, {"Attributes": {"RedrivePolicy": "{"}}),
         (UNSUPPORTED, create, {"QueueName": "refused.fifo"}),
         (UNSUPPORTED, create, {"QueueName": "refused", "Attributes": {"FifoQueue": "true"}}),
         (UNSUPPORTED, create, {"QueueName": "refused", "tags": {"a": "b"}}),
@@ -246,6 +289,8 @@ def start_without_holders(site: Site) -> None:
     equal(["pingd-incomplete" in each["HTTPHeaders"] for each in facts[1:]], [True] * 3, "doubts")
     equal(len({uuid.UUID(each["RequestId"]) for each in facts}), 4, "different request ids")
     equal(error_of(sqs.send_message, QueueUrl=url, MessageBody="x"), None, "the send")
+    equal(error_of(sqs.get_queue_attributes, QueueUrl=url, AttributeNames=["RedrivePolicy"]),
+           "ServiceUnavailable", "a policy that is not known")
     for holder in holders:
         site.start(holder)
     site.wait_for_members(1, 2, 3)
@@ -259,5 +304,5 @@ def behind_a_proxy(site: Site) -> None:
            site.url(1).replace("http", "https") + "/000000000000/proxied", "the URL")
 
 
-SCENARIOS = [both_protocols, visibility, repeated_send, limits, strangers_bodies, access,
+SCENARIOS = [both_protocols, settings, visibility, repeated_send, limits, strangers_bodies, access,
              command_line, over_tls, polls_without_holders, start_without_holders, behind_a_proxy]

@@ -115,6 +115,55 @@ def celery_beside_a_restart(site: Site) -> None:
     site.end("recipe")
 
 
+def celery_with_rejected_tasks(site: Site) -> None:
+    """A task that fails ends as a dead letter; one that an old worker lacks runs at a new one."""
+    write_recipe(site, """
+import os
+app.conf.task_acks_on_failure_or_timeout = False
+app.conf.task_default_queue = "rejected"
+app.conf.broker_transport_options["predefined_queues"] = {
+    "rejected": {"url": os.environ["ENDPOINT"] + "/000000000000/rejected"}}
+
+def note(word):
+    with open("rejected", "a") as file:
+        file.write(word + "\\n")
+
+@app.task
+def charge():
+    note("charge")
+    raise RuntimeError("the bank is away")
+
+if "IS_NEW" in os.environ:
+    app.task(name="tasks.added")(note)
+""")
+    broker = site.url(1).replace("http://", f"sqs://any:{TOKEN}@")
+
+    def start_worker(name: str, **variables: str) -> None:
+        site.run(name, TOOLS / "celery", "--app", "tasks", "worker", "--concurrency", "1",
+                 CELERY_BROKER_URL=broker, ENDPOINT=site.url(1), C_FORCE_ROOT="1", **variables)
+
+    def send(task: str, *arguments: str, attempts: int) -> None:
+        site.api(2, "/queues/rejected/settings", {"lease": "2s", "attempts": attempts}, "PATCH")
+        Celery(broker=broker).send_task(task, arguments, queue="rejected")
+
+    def counts() -> tuple[int, int]:
+        queue = site.api(3, "/queues/rejected")
+        return queue["waiting"] + queue["running"] + queue["delayed"], queue["dead"]
+
+    send("tasks.added", "added", attempts=1_000)
+    start_worker("old")
+    expect("the unknown task", lambda: site.processes["old"].has_said("unregistered task"))
+    send("tasks.charge", attempts=3)
+    expect("the end of the failing task", lambda: runs(site, "rejected") and counts()[0] < 2)
+    equal(counts(), (1, 1), "living tasks and dead letters")
+    site.end("old")
+    start_worker("new", IS_NEW="1")
+    expect("the task of the new worker", lambda: counts() == (0, 1))
+    site.end("new")
+    equal(runs(site, "rejected").keys(), {"charge", "added"}, "the tasks that have run")
+    equal(runs(site, "rejected")["charge"], 3, "the runs of the failing task")
+
+
 class CeleryRun:
     """Each of three nodes has a worker, which is restarted as by the recipe's unit."""
 

@@ -25,6 +25,7 @@ def scenarios(site: Site, options: argparse.Namespace) -> dict[str, Callable[[],
         "moto": partial(compare, site, range(options.seed, options.seed + options.sequences)),
         "dramatiq": partial(frameworks.dramatiq, site),
         "restart": partial(frameworks.celery_beside_a_restart, site),
+        "rejected": partial(frameworks.celery_with_rejected_tasks, site),
         "rolling": partial(frameworks.celery_through_a_rolling_restart, site, options.timeout),
         "celery": run_celery,
     }

@@ -51,6 +51,65 @@ import WireSecurity
         #expect(#expect(throws: SQSError.self) { try request(action, members) }?.code == code)
     }
 
+    private static let target: String = #""deadLetterTargetArn":"arn:aws:sqs:r:1:dead""#
+
+    private func attributes(_ values: [String: String]) throws -> QueueAttributes {
+        let members: [String] = values.map {
+            "\($0.key.debugDescription):\($0.value.debugDescription)"
+        }
+        let set = try request(
+            "SetQueueAttributes",
+            #""Attributes":{\#(members.joined(separator: ","))}"#
+        )
+        guard case .setAttributes(let attributes) = set.action else { throw TestFailure("\(set)") }
+        return attributes
+    }
+
+    private static let policies: [(String, SQSError.Code, String)] = [
+        ("{", .invalidAttributeValue, "not a valid JSON map"),
+        ("[]", .invalidAttributeValue, "not a valid JSON map"),
+        ("{}", .invalidParameterValue, "mandatory attribute: maxReceiveCount"),
+        (#"{"maxReceiveCount":3}"#, .invalidParameterValue, "attribute: deadLetterTargetArn"),
+        (#"{\#(target),"maxReceiveCount":0}"#, .invalidParameterValue, "from 1 to 1000"),
+        (#"{\#(target),"maxReceiveCount":"1001"}"#, .invalidParameterValue, "from 1 to 1000"),
+        (#"{\#(target),"maxReceiveCount":true}"#, .invalidParameterValue, "from 1 to 1000"),
+        (#"{\#(target),"maxReceiveCount":3,"a":1}"#, .invalidParameterValue, "Only"),
+        (
+            #"{"deadLetterTargetArn":"dead","maxReceiveCount":3}"#, .invalidParameterValue,
+            "value for deadLetterTargetArn"
+        ),
+    ]
+
+    @Test(arguments: policies)
+    func `a malformed redrive policy gets Amazon's error`(
+        policy: String,
+        code: SQSError.Code,
+        words: String
+    ) {
+        let error = #expect(throws: SQSError.self) { try attributes(["RedrivePolicy": policy]) }
+        #expect(error?.code == code && error?.message.contains(words) == true)
+    }
+
+    @Test(arguments: ["3", #""3""#])
+    func `a redrive policy sets the attempts, and an empty one removes them`(count: String) throws {
+        let three = try attributes([
+            "RedrivePolicy": #"{\#(Self.target),"maxReceiveCount":\#(count)}"#
+        ])
+        let change: SettingsChange = three.change(revision: 1)
+        #expect(change.fields == [.attempts] && change.values?.defaults.attemptLimit == 3)
+        let off = try attributes(["RedrivePolicy": ""])
+        #expect(off.change(revision: 1).fields == [.attempts])
+        #expect(off.change(revision: 1).values?.defaults.attemptLimit == nil)
+
+        // A creation changes no setting that the queue has.
+        var settings = QueueSettings()
+        settings.defaults.attemptLimit = 5
+        #expect(three.conflict(with: settings) == "RedrivePolicy")
+        #expect(three.conflict(with: change.values) == nil && off.conflict(with: settings) == nil)
+        for wanted in [three, off] { #expect(wanted.missing(in: settings, isNew: false).isEmpty) }
+        #expect(three.missing(in: nil, isNew: false) == three)
+    }
+
     @Test func `reading stops in a body of very many values`() {
         let values = String(repeating: "1,", count: 5_000)
         let error = #expect(throws: SQSError.self) {

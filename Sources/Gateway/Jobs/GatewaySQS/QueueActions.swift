@@ -56,24 +56,20 @@ struct QueueActions: Sendable {
         members.isEmpty ? nil : "members-not-known"
     }
 
-    func create(_ wanted: [QueueAttribute: Duration]) -> Handling {
+    func create(_ wanted: QueueAttributes) -> Handling {
         .sqs(within: Self.time) {
             let (former, isKnown) = try await client.settingsIfKnown(of: queue)
             // A change would replace settings that this node cannot see, such as a pause.
             guard isKnown else { return located(doubt: Self.unknownSettings) }
             let isNew: Bool =
                 !isCreated(queue, hasSettings: former != nil, hasLease: former?.lease != nil)
-            for (attribute, value) in wanted
-            where !isNew && attribute.stored(in: former) ?? value != value {
+            if !isNew, let attribute = wanted.conflict(with: former) {
                 let message: String =
-                    "The queue \(queue) exists with another \(attribute.rawValue); change it with "
+                    "The queue \(queue) exists with another \(attribute); change it with "
                     + "SetQueueAttributes."
                 throw SQSError(.queueNameExists, message)
             }
-            var values: [QueueAttribute: Duration] = [:]
-            for attribute in QueueAttribute.allCases where attribute.stored(in: former) == nil {
-                values[attribute] = wanted[attribute] ?? (isNew ? attribute.value(in: nil) : nil)
-            }
+            let values: QueueAttributes = wanted.missing(in: former, isNew: isNew)
             guard !values.isEmpty else { return located() }
             try signer.require([.operate], at: queue)
             do throws(Problem) {
@@ -86,15 +82,15 @@ struct QueueActions: Sendable {
         }
     }
 
-    func set(_ values: [QueueAttribute: Duration]) -> Handling {
+    func set(_ values: QueueAttributes) -> Handling {
         .sqs(within: Self.time) {
             try await store(values)
             return Response { _ in }
         }
     }
 
-    private func store(_ values: [QueueAttribute: Duration]) async throws(Problem) {
-        let change = QueueAttribute.change(to: values, revision: QueueClient.nextRevision)
+    private func store(_ values: QueueAttributes) async throws(Problem) {
+        let change = values.change(revision: QueueClient.nextRevision)
         _ = try await client.settings(of: queue, after: change)
     }
 
@@ -130,9 +126,20 @@ struct QueueActions: Sendable {
         .sqs(within: Self.time) {
             let wantsAll: Bool = names.contains("All")
             let (settings, isKnown) = try await client.settingsIfKnown(of: queue)
+            // An empty response would say "no policy", and Celery would delete rejected tasks.
+            guard isKnown || names != [RedrivePolicy.name] else {
+                let message: String =
+                    "The settings of the queue \(queue) are not known while its holders are away; "
+                    + "repeat the request."
+                throw SQSError(.serviceUnavailable, message)
+            }
             let region: String = (try? RequestSignature(in: request.fields))?.region ?? "us-east-1"
             var values: [String: String] = QueueAttribute.constants
-            values["QueueArn"] = "arn:aws:sqs:\(region):\(Self.account):\(queue)"
+            let arnPrefix: String = "arn:aws:sqs:\(region):\(Self.account):"
+            values["QueueArn"] = arnPrefix + queue
+            values[RedrivePolicy.name] = settings?.defaults.attemptLimit.map {
+                RedrivePolicy.text(attempts: $0, of: queue, arnPrefix: arnPrefix)
+            }
             for attribute in QueueAttribute.allCases where isKnown {
                 values[attribute.rawValue] = "\(attribute.value(in: settings).components.seconds)"
             }

@@ -23,23 +23,21 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
     ]
 
     /// The attributes of what pingd lacks, each with the value that turns it off, and advice.
-    private static let lacking: [String: (off: String, advice: String)] = {
+    fileprivate static let lacking: [String: (off: String, advice: String)] = {
         let order: String = "has no FIFO queues; use a standard queue"
-        let redrive: String =
-            "has no redrive policies; set --attempts with pingctl queues settings, and the queue "
-            + "keeps its own dead letters"
+        let redrive: String = "keeps dead letters in their own queue"
         let keys: String = "does not encrypt its disk; use an encrypted file system"
         return [
             "FifoQueue": ("false", order), "ContentBasedDeduplication": ("false", order),
             "DeduplicationScope": ("", order), "FifoThroughputLimit": ("", order),
-            "RedrivePolicy": ("", redrive), "RedriveAllowPolicy": ("", redrive),
+            "RedriveAllowPolicy": ("", redrive),
             "Policy": ("", "has no policies and no SNS; give clients a token with queue=NAME"),
             "KmsMasterKeyId": ("", keys), "SqsManagedSseEnabled": ("false", keys),
         ]
     }()
 
     /// The attributes that need no setting: messages of that size pass, and no key is reused.
-    private static let fulfilled: [String: ClosedRange<Int>] = [
+    fileprivate static let fulfilled: [String: ClosedRange<Int>] = [
         "MaximumMessageSize": 1_024...SQSMessage.sizeLimit,
         "KmsDataKeyReusePeriodSeconds": 60...86_400,
     ]
@@ -47,7 +45,7 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
     /// What `GetQueueAttributes` may ask for; pingd does not know the two times.
     static let readable = Set<String>(
         allCases.map(\.rawValue) + counts + lacking.keys + Array(fulfilled.keys) + [
-            "All", "QueueArn", "CreatedTimestamp", "LastModifiedTimestamp",
+            "All", "QueueArn", RedrivePolicy.name, "CreatedTimestamp", "LastModifiedTimestamp",
         ]
     )
 
@@ -60,7 +58,7 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
         }
     }
 
-    private var option: QueueOption<Duration> {
+    fileprivate var option: QueueOption<Duration> {
         switch self {
         case .visibility: .lease
         case .delay: .delay
@@ -77,38 +75,69 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
     package func value(in settings: QueueSettings?) -> Duration {
         stored(in: settings) ?? option.standard
     }
+}
 
-    package static func change(to values: [QueueAttribute: Duration], revision: UInt64)
-        -> SettingsChange
-    {
-        var settings = QueueSettings()
-        for (attribute, value) in values { settings[keyPath: attribute.option.place] = value }
-        var change = SettingsChange(settings, revision: revision)
-        change.fields = Set(values.keys.map(\.option.field))
-        return change
-    }
+/// The `Attributes` of `CreateQueue` and `SetQueueAttributes`.
+package struct QueueAttributes: Equatable, Sendable {
+    package var times: [QueueAttribute: Duration] = [:]
+    package var redrive: RedrivePolicy?
 
-    /// Reads the `Attributes` of `CreateQueue` and `SetQueueAttributes`.
-    static func read(_ object: consuming SQSParameters) throws(SQSError) -> [QueueAttribute:
-        Duration]
-    {
-        var values: [QueueAttribute: Duration] = [:]
+    package var isEmpty: Bool { times.isEmpty && redrive == nil }
+
+    private init() {}
+
+    init(_ object: consuming SQSParameters) throws(SQSError) {
         while let name = object.members.first?.name {
             let text: String = try object.text(name) ?? ""
-            if let (off, advice) = lacking[name] {
+            if name == RedrivePolicy.name {
+                redrive = try RedrivePolicy(text)
+                continue
+            }
+            if let (off, advice) = QueueAttribute.lacking[name] {
                 guard text.lowercased() != off else { continue }
                 throw SQSError(.unsupportedOperation, "Leave out \(name): pingd \(advice).")
             }
             let attribute = QueueAttribute(rawValue: name)
-            guard let range = attribute?.range ?? fulfilled[name] else {
+            guard let range = attribute?.range ?? QueueAttribute.fulfilled[name] else {
                 throw SQSError(.invalidAttributeName, "No queue can set \(name.excerpt).")
             }
             guard let seconds = Int(text), range.contains(seconds) else {
                 let rule: String = "a whole number from \(range.lowerBound) to \(range.upperBound)"
                 throw SQSError(.invalidAttributeValue, "\(name) must be \(rule).")
             }
-            if let attribute { values[attribute] = .seconds(seconds) }
+            if let attribute { times[attribute] = .seconds(seconds) }
         }
-        return values
+    }
+
+    /// The name of an attribute for which the queue has stored another value.
+    package func conflict(with settings: QueueSettings?) -> String? {
+        if let wanted = redrive?.attempts, settings?.defaults.attemptLimit ?? wanted != wanted {
+            return RedrivePolicy.name
+        }
+        return QueueAttribute.allCases.first { attribute in
+            guard let wanted = times[attribute], let stored = attribute.stored(in: settings)
+            else { return false }
+            return wanted != stored
+        }?.rawValue
+    }
+
+    /// Those that the queue has not stored; a new queue also gets the defaults of its times.
+    package func missing(in settings: QueueSettings?, isNew: Bool) -> QueueAttributes {
+        var missing = QueueAttributes()
+        for attribute in QueueAttribute.allCases where attribute.stored(in: settings) == nil {
+            missing.times[attribute] = times[attribute] ?? (isNew ? attribute.value(in: nil) : nil)
+        }
+        if redrive != .off, settings?.defaults.attemptLimit == nil { missing.redrive = redrive }
+        return missing
+    }
+
+    package func change(revision: UInt64) -> SettingsChange {
+        var settings = QueueSettings()
+        for (attribute, value) in times { settings[keyPath: attribute.option.place] = value }
+        settings.defaults.attemptLimit = redrive?.attempts
+        var change = SettingsChange(settings, revision: revision)
+        change.fields = Set(times.keys.map(\.option.field))
+        if redrive != nil { change.fields.insert(.attempts) }
+        return change
     }
 }

@@ -71,7 +71,7 @@ struct SQSParameters: Sendable {
         }
     }
 
-    private mutating func take(_ name: String) -> Value? {
+    mutating func take(_ name: String) -> Value? {
         members.firstIndex { $0.name == name }.map { members.remove(at: $0).value }
     }
 

@@ -11,11 +11,11 @@ package struct SQSRequest: Equatable, Sendable {
         case receive(Poll)
         case delete(Entries<LeaseToken>)
         case changeVisibility(Entries<Visibility>)
-        case createQueue([QueueAttribute: Duration])
+        case createQueue(QueueAttributes)
         case getQueueURL
         case listQueues(prefix: String, limit: Int?, after: String?)
         case getAttributes(Set<String>)
-        case setAttributes([QueueAttribute: Duration])
+        case setAttributes(QueueAttributes)
         case purgeQueue
         case deleteQueue
     }
@@ -84,7 +84,7 @@ package struct SQSRequest: Equatable, Sendable {
                     "pingd has no tags of queues; leave them out."
                 )
             }
-            action = .createQueue(try QueueAttribute.read(fields.object("Attributes")))
+            action = .createQueue(try QueueAttributes(fields.object("Attributes")))
         default:
             guard let read = Self.reader(of: name) else { throw Self.refusal(of: name, in: target) }
             let url: String = try fields.requiredText("QueueUrl")
@@ -133,7 +133,7 @@ package struct SQSRequest: Equatable, Sendable {
             return { fields, _ throws(SQSError) in
                 let object: SQSParameters = try fields.object("Attributes")
                 guard !object.members.isEmpty else { throw SQSParameters.missing("Attributes") }
-                return .setAttributes(try QueueAttribute.read(object))
+                return .setAttributes(try QueueAttributes(object))
             }
         case "PurgeQueue": return { _, _ in .purgeQueue }
         case "DeleteQueue": return { _, _ in .deleteQueue }
