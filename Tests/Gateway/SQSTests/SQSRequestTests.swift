@@ -110,6 +110,22 @@ import WireSecurity
         #expect(three.missing(in: nil, isNew: false) == three)
     }
 
+    @Test func `a creation with Amazon's defaults finds a queue that was made without any`() throws
+    {
+        let plain = try attributes(["FifoQueue": "false"]).missing(in: nil, isNew: true)
+        var settings = try #require(plain.change(revision: 1).values)
+        let defaults = try attributes([
+            "VisibilityTimeout": "30", "DelaySeconds": "0", "MessageRetentionPeriod": "345600",
+            "ReceiveMessageWaitTimeSeconds": "0", "MaximumMessageSize": "1048576",
+        ])
+        #expect(defaults.conflict(with: settings) == nil)
+        #expect(defaults.missing(in: settings, isNew: false).isEmpty)
+        settings.lease = .milliseconds(30_500)
+        #expect(defaults.conflict(with: settings) == nil)
+        settings.defaults.ttl = .seconds(3_600)
+        #expect(defaults.conflict(with: settings) == "MessageRetentionPeriod")
+    }
+
     @Test func `reading stops in a body of very many values`() {
         let values = String(repeating: "1,", count: 5_000)
         let error = #expect(throws: SQSError.self) {

@@ -75,6 +75,15 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
     package func value(in settings: QueueSettings?) -> Duration {
         stored(in: settings) ?? option.standard
     }
+
+    /// Whether `CreateQueue` with the value `wanted` finds a queue that has stored another.
+    ///
+    /// A queue that was created without a retention has pingd's default, and at Amazon 4 days.
+    /// `GetQueueAttributes` shows whole seconds, and a client may give those back.
+    fileprivate func finds(_ stored: Duration, by wanted: Duration) -> Bool {
+        wanted.components.seconds == stored.components.seconds
+            || self == .retention && stored == option.standard && wanted == .seconds(4 * 86_400)
+    }
 }
 
 /// The `Attributes` of `CreateQueue` and `SetQueueAttributes`.
@@ -117,7 +126,7 @@ package struct QueueAttributes: Equatable, Sendable {
         return QueueAttribute.allCases.first { attribute in
             guard let wanted = times[attribute], let stored = attribute.stored(in: settings)
             else { return false }
-            return wanted != stored
+            return !attribute.finds(stored, by: wanted)
         }?.rawValue
     }
 
