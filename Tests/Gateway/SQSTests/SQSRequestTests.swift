@@ -126,6 +126,14 @@ import WireSecurity
         #expect(defaults.conflict(with: settings) == "MessageRetentionPeriod")
     }
 
+    @Test func `a sender with a message group is told to leave that out`() {
+        let error = #expect(throws: SQSError.self) {
+            try request("SendMessage", #""MessageBody":"a","MessageGroupId":"g""#)
+        }
+        #expect(error?.code == .unsupportedOperation)
+        #expect(error?.message.hasPrefix("Leave out MessageGroupId") == true)
+    }
+
     @Test func `reading stops in a body of very many values`() {
         let values = String(repeating: "1,", count: 5_000)
         let error = #expect(throws: SQSError.self) {

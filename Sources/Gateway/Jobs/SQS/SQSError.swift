@@ -57,8 +57,7 @@ package struct SQSError: Error, Equatable, Sendable {
 
     static let fifo = SQSError(
         .unsupportedOperation,
-        "pingd has no FIFO queues and no message groups; use a standard queue, whose name does "
-            + "not end in .fifo."
+        "pingd has no FIFO queues; use a standard queue, whose name does not end in .fifo."
     )
 
     package var status: HTTPStatus {

@@ -34,7 +34,8 @@ package struct SQSMessage: Equatable, Sendable {
         }
         for name in ["MessageGroupId", "MessageDeduplicationId"] where try fields.text(name) != nil
         {
-            throw .fifo
+            let lacking: String = "pingd has neither FIFO queues nor fair queues"
+            throw SQSError(.unsupportedOperation, "Leave out \(name): \(lacking).")
         }
         var choices = JobChoices()
         choices.delay = try fields.seconds("DelaySeconds", atMost: Self.longestDelay)
