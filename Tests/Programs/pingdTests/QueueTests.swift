@@ -48,6 +48,27 @@ import Testing
         }
     }
 
+    @Test func `the first count of a later member names a holder that was retired with jobs`()
+        throws
+    {
+        let cluster = try QueueCluster(holders: 1)
+        let holder = try cluster.holder(0)
+        try cluster.front.add(1...1)
+        #expect(try holder.ask("POST /leave").status == 200)
+        try holder.program.waitForExit()
+        try eventually("the leave") {
+            try cluster.front.ask("GET /members/back1").body.contains(#""state":"left""#)
+        }
+        let late = try NodeProcess(
+            "late",
+            ["--join", cluster.front.address, "--data-dir", Temporary.path()]
+        )
+        #expect(try late.queue().notKnown != [])
+        try eventually("the holder's name") { try late.queue().notKnown == ["back1"] }
+        #expect(try cluster.front.ask("POST /members/back1/forget").status == 200)
+        try eventually("a whole count") { try late.queue().notKnown == [] }
+    }
+
     @Test func `a restart of the first holder repeats no job, and keeps a lease`() throws {
         let cluster = try QueueCluster(holders: 2)
         let front = cluster.front

@@ -103,13 +103,18 @@ struct QueueCensus: Sendable {
 
     mutating func countAll() async throws(Problem) -> QueuesBody {
         let end: Instant = MonotonicClock.now + Self.recountTime
+        // A node that has just joined does not know yet of a holder that left before.
+        await (ContinuousClock.now + Self.recountTime).wait {
+            client.access.awaitedWitnesses.isEmpty
+        }
+        let witnesses: [String] = client.access.awaitedWitnesses
         var replies: [String: QueueReply] = try await askAll(.count)
         while !answers.moving.isEmpty, notKnown.isEmpty, MonotonicClock.now < end {
             guard (try? await Task.sleep(for: Self.recountPause)) != nil else { break }
             replies = try await askAll(.count)
         }
         // A member that is named already explains the moves.
-        let missing: Set<String> = QueueCounts(replies).outdated.union(notKnown)
+        let missing: Set<String> = QueueCounts(replies).outdated.union(notKnown + witnesses)
         let queues: [QueueBody] = Self.sum(replies, try client.view(), including: queue).queues
         return QueuesBody(
             queues: queues,

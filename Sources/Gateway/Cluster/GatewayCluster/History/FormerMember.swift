@@ -45,6 +45,9 @@ extension FormerMembers {
         /// Whether a site, a service or a group can miss the member.
         var mayBeMissed: Bool { tags.isRetired ? member.isUnreplaced : tags.hasDuties }
 
+        /// Whether the member is retired, and has left neither duties nor jobs behind.
+        var hasHandedOver: Bool { tags.isRetired && !member.isUnreplaced && !tags.hasStoppedJobs }
+
         /// Whether the member was seen to die, and is listed as left.
         var hasCrashed: Bool { member.state == .left && ending == .died }
 

@@ -133,7 +133,7 @@ package struct FormerMembers: Sendable {
         return true
     }
 
-    /// Lists a member that has only stopped, since a site, a service or a group may miss it.
+    /// Lists a member that a site, a service, a group or a queue may miss.
     private mutating func adopt(unseenLeave end: Told, at now: ClockReading) -> Bool {
         let told: Member = end.member
         guard end.hasLastTags else {
@@ -141,9 +141,9 @@ package struct FormerMembers: Sendable {
             return false
         }
         unlistedLeaves[told.name] = nil
-        guard told.isUnreplaced || !told.parsedTags.duties.isRetired, entries.count < Self.limit
-        else { return false }
-        insert(end.entry(at: now))
+        let entry: Entry = end.entry(at: now)
+        guard !entry.hasHandedOver, entries.count < Self.limit else { return false }
+        insert(entry)
         return true
     }
 
@@ -206,9 +206,7 @@ package struct FormerMembers: Sendable {
         var removed: [String] = []
         for (name, tombstone) in told.byName where present[name] == nil {
             if let entry = entries[name], entry.ending != .removed {
-                guard isOutranked(entry, by: told, at: now),
-                    entry.member.isUnreplaced || !entry.tags.isRetired
-                else { continue }
+                guard isOutranked(entry, by: told, at: now), !entry.hasHandedOver else { continue }
                 insert(Entry(entry.member, cause: nil, .removed, at: now.steady))
                 removed.append(name)
             }

@@ -29,6 +29,8 @@ package final class Roster: Sendable {
     package let records = RecordStore()
     package let startup: Startup
     let waiters = RestartWaiters()
+    /// Whether a witness has told its former members, or all have been asked in vain.
+    let hasAskedWitnesses = Atomic(false)
     /// `nil` if the source is no node.
     let routes: LaneRoutes?
     private let source: any MemberSource

@@ -74,6 +74,14 @@ package final class RosterInquiry: NodeFeature {
                 if needsMembers { await fetchMembers(of: witness) }
             } take: { _, _ in
             }
+            endFirstInquiry()
+        }
+    }
+
+    /// Runs on the gossip thread, behind the adoption of the members that were told.
+    private func endFirstInquiry() {
+        access.node.perform { [roster = access.roster] in
+            roster.hasAskedWitnesses.store(true, ordering: .releasing)
         }
     }
 
@@ -108,6 +116,7 @@ package final class RosterInquiry: NodeFeature {
         }
         access.node.perform { [history] in history.adopt(members, causes: causes) }
         state.withLock { $0.hasMembers = true }
+        endFirstInquiry()
     }
 
     private func member(_ body: MemberBody) -> Member? {
@@ -128,6 +137,16 @@ package final class RosterInquiry: NodeFeature {
         )
         member.isUnreplaced = body.unreplaced == true
         return member
+    }
+}
+
+extension NodeAccess {
+    /// The witnesses that have yet to tell this node, just after its join, who has left before.
+    package var awaitedWitnesses: [String] {
+        guard !roster.hasAskedWitnesses.load(ordering: .acquiring), node.hasLanes,
+            roster.readiness.hasJoined
+        else { return [] }
+        return roster.soFar.snapshot.witnesses
     }
 }
 

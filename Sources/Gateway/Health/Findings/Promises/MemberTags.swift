@@ -59,7 +59,7 @@ package struct MemberTags: Sendable {
     package var announced: Severity?
     var hasDisk: Bool = false
     /// Whether the member has stopped serving the jobs on its disk.
-    var hasStoppedJobs: Bool = false
+    package var hasStoppedJobs: Bool = false
 
     package init() {}
 
