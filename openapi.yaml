@@ -6972,6 +6972,10 @@ components:
           type: integer
           minimum: 0
           description: Jobs of queues that no other member has, or could take.
+        queueSettings:
+          type: array
+          items: { type: string }
+          description: The queues whose settings no other holder can take. Absent without any.
 
     ForgetPreview:
       type: object

@@ -89,6 +89,22 @@ import Testing
         }
     }
 
+    @Test func `a leave warns of settings that end with their last holder`() throws {
+        let first = try NodeProcess.holder("one")
+        for change in ["pause q", "pause other", "unpause other"] {
+            try first.run("queues \(change)")
+        }
+        let warning = "no other holder can take the settings of 1 queue (q)"
+        #expect(try first.run("leave --dry-run").errors.contains(warning))
+        let second = try NodeProcess.holder("two", ["--join", first.address])
+        try eventually("a second holder") { try first.queue().holders.count == 2 }
+        #expect(try first.run("leave --yes --timeout 60s").errors == "")
+        try first.program.waitForExit()
+        try second.wait(forMembers: 1)
+        #expect(try second.queue().isPaused)
+        #expect(try second.run("leave --yes").errors.ranges(of: warning).count == 1)
+    }
+
     @Test func `a holder that is listed but takes no copy gives a leave no all-clear`() throws {
         let nodes = try NodeProcess.holders(2)
         nodes[1].program.send(signal: SIGSTOP)

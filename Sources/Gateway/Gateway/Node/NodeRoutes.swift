@@ -166,16 +166,16 @@ struct LeaveRoute: Sendable {
     private func preview(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
         let held = try await messages.journal?.answer(to: .holdings())
-        return Response(json: StrandedBody(held, jobs: await queues.stranded(isPreview: true)))
+        return Response(json: StrandedBody(held, await queues.stranded(isPreview: true)))
     }
 
     /// `nil` if the journal does not tell.
     private func stranded() async -> StrandedBody? {
-        guard let journal = messages.journal else { return StrandedBody(nil, jobs: 0) }
+        guard let journal = messages.journal else { return StrandedBody(nil, (0, [])) }
         guard let held = await journal.perform(.holdings(), within: Self.journalTimeout) else {
             return nil
         }
-        return StrandedBody(held, jobs: await queues.stranded(isPreview: false))
+        return StrandedBody(held, await queues.stranded(isPreview: false))
     }
 
     private func leave(_ request: Request) throws(Problem) -> Handling {
@@ -222,13 +222,14 @@ struct LeaveRoute: Sendable {
 
 extension StrandedBody {
     /// - `held`: `nil` for a node without a journal.
-    fileprivate init(_ held: Holdings?, jobs: Int?) {
+    fileprivate init(_ held: Holdings?, _ queues: (jobs: Int, settings: [String])?) {
         self.init(
             inbox: held?.inbox ?? 0,
             deadLetters: held?.deadLetters ?? 0,
             outbox: held?.outbox ?? 0
         )
-        self.jobs = jobs
+        jobs = queues?.jobs
+        if queues?.settings.isEmpty == false { queueSettings = queues?.settings }
     }
 }
 

@@ -196,16 +196,18 @@ package final class JobQueues: NodeFeature {
 
     // MARK: Ending
 
-    /// The jobs that only this node has; `nil` if the journal does not tell.
+    /// The jobs and settings that only this node has; `nil` if the journal does not tell.
     ///
-    /// - `isPreview`: leaves out those whose copies are made within a second. Other holders may
+    /// - `isPreview`: leaves out jobs whose copies are made within a second. Other holders may
     ///   be listed and yet cut off or full, so their presence alone promises nothing.
-    package func stranded(isPreview: Bool) async -> Int? {
-        guard isPreview, otherHolders > 0 else { return await holdings()?.onlyHere }
-        var fewest: Int?
+    package func stranded(isPreview: Bool) async -> (jobs: Int, settings: [String])? {
+        guard isPreview, otherHolders > 0 else {
+            return await holdings().map { ($0.onlyHere, $0.strandedSettings) }
+        }
+        var fewest: (jobs: Int, settings: [String])?
         await wait(atMost: Self.copyTimeout) { held in
-            fewest = min(held.onlyHere, fewest ?? .max)
-            return fewest == 0
+            fewest = (min(held.onlyHere, fewest?.jobs ?? .max), held.strandedSettings)
+            return fewest?.jobs == 0
         }
         return fewest
     }
@@ -270,6 +272,12 @@ package final class JobQueues: NodeFeature {
         await wait(atMost: end - .now, until: \.isFlushed)
         driver.retire()
         let held = await holdings()
+        if isLeaving.load(ordering: .acquiring), let first = held?.strandedSettings.first {
+            logger.warning(
+                "the node leaves with settings of queues that no other holder can take",
+                metadata: ["count": "\(held?.strandedSettings.count ?? 0)", "first": "\(first)"]
+            )
+        }
         // The second copies that a drain has left here hide no job from the others. A copy at
         // another drained member does not count: that member may be leaving in the same belief.
         let isDrained = tag?.wanted == .draining && held?.withoutOtherHolder == 0

@@ -15,7 +15,8 @@ struct LeaveCommand: NodeCommand {
 
             Messages that wait for a reader, dead letters and the outbox stay on the node's disk, \
             and no other member takes them over. pingctl first says how many they are. The jobs \
-            of queues are handed over; if no other member could take some, the exit code is 2.
+            of queues are handed over; if no other member could take some, the exit code is 2. \
+            pingctl also names the queues whose settings would end with their last holder.
 
             --timeout is the time for handing jobs over and for telling the other members, at \
             most 60s. Its default is 30s while the cluster has jobs. If the members cannot be \
@@ -43,6 +44,7 @@ struct LeaveCommand: NodeCommand {
         let before = try Consequences(asking: node, "/leave/preview", for: StrandedBody.self) {
             (hasQueues, hadOwnJobs) = ($0.jobs != nil, $0.jobs ?? 0 > 0)
             if let sentence = $0.sentence { $1.warn(sentence) }
+            if let sentence = $0.settingsSentence { $1.warn(sentence) }
         }
         if consent.dryRun {
             return consent.stop(before: before, of: "this node", in: session) ?? .done
@@ -66,6 +68,11 @@ struct LeaveCommand: NodeCommand {
             session.console.complain("now " + sentence)
         } else if hadOwnJobs, answer.body.stranded?.jobs == 0 {
             session.console.complain("other members have taken those jobs over")
+        }
+        if let sentence = answer.body.stranded?.settingsSentence,
+            !before.sentences.contains(sentence)
+        {
+            session.console.complain("now " + sentence)
         }
         guard answer.body.told else {
             session.console.complain(
@@ -99,7 +106,20 @@ struct LeaveCommand: NodeCommand {
 }
 
 extension StrandedBody {
-    /// `nil` if nothing is stranded.
+    private static let shownQueues: Int = 3
+
+    /// `nil` if no settings are stranded.
+    fileprivate var settingsSentence: String? {
+        guard let names = queueSettings, !names.isEmpty else { return nil }
+        let shown: String =
+            names.prefix(Self.shownQueues).joined(separator: ", ")
+            + (names.count > Self.shownQueues ? ", ..." : "")
+        return "no other holder can take the settings of \(quantity(names.count, "queue")) "
+            + "(\(shown)), so the defaults would apply; to keep the settings, let another node "
+            + "with --data-dir join while this one runs"
+    }
+
+    /// `nil` if no messages and no jobs are stranded.
     fileprivate var sentence: String? {
         let parts = [
             (inbox, quantity(inbox) + " for its readers"),

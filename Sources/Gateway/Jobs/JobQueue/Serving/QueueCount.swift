@@ -99,6 +99,8 @@ package struct JobHoldings: Equatable, Sendable {
     package var onlyHere: Int = 0
     /// The jobs that no reachable member has confirmed, apart from those that are drained too.
     package var withoutOtherHolder: Int = 0
+    /// The queues with settings here, sorted, if no other member that answers holds queues.
+    package var strandedSettings: [String] = []
     /// See `JobReplication.copyingCalls`.
     package var copyingCalls: Int = 0
     /// See `JobReplication.isFlushed`.
@@ -186,6 +188,13 @@ extension JobRequests {
                 $0.run != nil && !replica.members.isDraining($0.member)
             }
             holdings.withoutOtherHolder += isHeld ? 0 : group.jobs
+        }
+        let members: QueueMembers = replica.members
+        if !members.holding.contains(where: { $0 != replica.name && members.answers($0) }) {
+            // Deleted settings have no values, and 0.6.0 has stored empty ones.
+            holdings.strandedSettings =
+                tally.settings.filter { $1.values ?? QueueSettings() != QueueSettings() }.keys
+                .sorted()
         }
         return holdings
     }
