@@ -6865,7 +6865,7 @@ components:
         notKnown:
           type: array
           items: { type: string }
-          description: Members that could not be asked, and may have more dead letters.
+          description: Members that may have more dead letters, and are away, did not answer or are moving jobs.
         after: { $ref: '#/components/schemas/JobId' }
     JobQueue:
       type: object

@@ -171,7 +171,7 @@ import Testing
             "unpause q", "purge q",
         ] {
             let errors = try one.run("queues \(command)", exitingWith: 2).errors
-            #expect(errors.contains(": two is away or does not answer"), "\(command): \(errors)")
+            #expect(errors.contains(": two is away, does not answer"), "\(command): \(errors)")
         }
         let cancelled = try one.run("queues show q \(all[1])", exitingWith: 2).output
         #expect(cancelled.contains("done (cancelled)"))

@@ -184,6 +184,7 @@ import Testing
         let outcome = try TestProgram("pingctl").run(words)
         #expect(outcome.status == 2 && outcome.output == "")
         #expect(outcome.errors.contains("there may be more jobs: back1 is away"))
+        #expect(outcome.errors.contains("or is moving jobs"))
     }
 
     @Test(arguments: ["queues", "send --queue q --text x", "consume --queue q -- true"])

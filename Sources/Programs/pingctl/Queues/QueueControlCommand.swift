@@ -4,7 +4,7 @@ import GatewayAPI
 
 /// A command that shows or steers a queue, for which the node asks all members with a disk.
 ///
-/// If any answer names a member that could not be asked, the command says so and exits with 2.
+/// If any answer names a member whose part is not known, the command says so and exits with 2.
 protocol QueueControlCommand: NodeCommand {
     /// What follows from a missing answer, as the start of a sentence.
     var doubt: String { get }
@@ -67,9 +67,13 @@ final class QueueAnswers {
 
     func report(_ doubt: String = usualDoubt, to console: Console) {
         guard !isComplete else { return }
-        let state: String = missing.count == 1 ? "is away or does" : "are away or do"
+        // The node does not tell which of these holds.
+        let state: String =
+            missing.count == 1
+            ? "is away, does not answer or is moving jobs"
+            : "are away, do not answer or are moving jobs"
         console.complain(
-            "\(doubt): \(notKnown.joined(separator: ", ")) \(state) not answer; see pingctl status"
+            "\(doubt): \(notKnown.joined(separator: ", ")) \(state); see pingctl status"
         )
     }
 }
