@@ -62,6 +62,10 @@ def filter_case(context, case):
         # Numbers have 64 bits, of which generators of clients only know 63.
         if any(2**63 <= number < 2**64 for part in (query, case.body) for number in numbers(part)):
             return False
+        # Null for an optional field counts as absent, which only the description's text says.
+        if isinstance(case.body, dict) and any(
+                None in part.values() for part in (case.body, *jobs_of_batch(case.body))):
+            return False
         # One address needs no list, which generators do not know either. A list alone has no flaw
         # but its names, which would be looked up; the same with a timeout that is right.
         if case.path == "/join" and isinstance(case.body, dict):

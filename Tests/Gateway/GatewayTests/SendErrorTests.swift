@@ -41,7 +41,7 @@ import Testing
         return try #require(result)
     }
 
-    @Test(arguments: ["18446744073709551616", "-1", "1.5", "\"1\"", "-0", "1e2", "null", "[1]"])
+    @Test(arguments: ["18446744073709551616", "-1", "1.5", "\"1\"", "-0", "1e2", "[1]"])
     func `a value that is no 64-bit count is refused by name`(value: String) async throws {
         let problem = try await refusal(of: #"{"key":"ping","value":"# + value + "}")
         #expect(problem.field == "value")
@@ -57,7 +57,7 @@ import Testing
         (#"{"key":"ping"}"#, "value", "key needs value, a whole number."),
         (#"{"value":1}"#, "key", "value needs key, a string."),
         (#"{"key":1,"value":1}"#, "key", "key must be a string, not a number."),
-        (#"{"text":null}"#, "text", "text must be a string, not null."),
+        (#"{"key":"ping","value":null}"#, "value", "key needs value, a whole number."),
         (
             #"{"text":"a","json":1}"#, "json",
             "text and json cannot be combined; use one of them."
@@ -81,7 +81,7 @@ import Testing
                 + "not a number."
         ),
         (
-            #"{"text":"x","to":null}"#, "to",
+            #"{"text":"x","to":[null]}"#, "to",
             "to must be a name, an array of names, or an object with owner, near, service or meta, "
                 + "not null."
         ),

@@ -147,7 +147,7 @@ import Testing
         let start = ContinuousClock.now
         try eventually("the cutoff's tolerance to pass") { .now - start > .milliseconds(100) }
         try node.add(3)
-        for wrong in [#""2999-01-01T00:00:00Z""#, #""yesterday""#, #""""#, "17", "null"] {
+        for wrong in [#""2999-01-01T00:00:00Z""#, #""yesterday""#, #""""#, "17"] {
             #expect(try purge(wrong).status == 400, "\(wrong)")
         }
         #expect(try node.queue().waiting == 5)

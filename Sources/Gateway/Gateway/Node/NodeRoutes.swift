@@ -260,7 +260,7 @@ struct JoinRoute: Sendable {
         var reader = try JSONBodyReader(body)
         var addresses: [String]?
         var timeout: Duration?
-        while let name = try reader.nextName() {
+        while let name = try reader.nextName(optional: ["timeout"]) {
             switch name {
             case "addresses":
                 addresses = try reader.strings(

@@ -67,6 +67,8 @@ extension Deadline {
 /// The jobs in a request's body, without their ids.
 private struct JobsRequest {
     private static let optionNames: [String] = ["delay", "ttl", "attempts", "backoff"]
+    private static let optionalFields: [String] =
+        PayloadFields.optionalNames + ["attributes"] + optionNames
 
     private(set) var jobs: [NewJob] = []
     private var bytes: Int = 0
@@ -152,7 +154,7 @@ private struct JobsRequest {
         var options = shared
         var (fields, payload): (PayloadFields, [UInt8]) = (PayloadFields(), [])
         var attributes: [String: String] = [:]
-        while let field = try reader.nextField() {
+        while let field = try reader.nextField(optional: Self.optionalFields) {
             if try fields.read(field, from: &reader, into: &payload) { continue }
             let name = reader.name(of: field)
             if name == "attributes" {

@@ -160,7 +160,7 @@ struct LeaseRoute: Sendable {
         var tokens: [LeaseToken]?
         var error: String = ""
         var retries: Bool = true
-        while let name = try reader.nextName() {
+        while let name = try reader.nextName(optional: hasReport ? ["error", "retry"] : []) {
             switch name {
             case "tokens":
                 tokens = try reader.items(name, of: queue) { text in

@@ -123,7 +123,7 @@ struct QueuesRoute: Sendable {
         var ids: [Job.ID]?
         var isAll = false
         var after: Job.ID?
-        while let name = try reader.nextName() {
+        while let name = try reader.nextName(optional: ["ids", "all", "after"]) {
             switch name {
             case "ids": ids = try reader.ids(name, of: queue)
             case "all": isAll = try reader.bool(name)

@@ -58,7 +58,7 @@ struct SteeringRoute: Sendable {
         if !request.body.isEmpty {
             try request.requireJSON()
             var reader = try JSONBodyReader(request.body)
-            while let name = try reader.nextName() {
+            while let name = try reader.nextName(optional: ["states", "cutoff"]) {
                 switch name {
                 case "states": states = try Self.states(in: &reader)
                 case "cutoff": cutoff = try Self.cutoff(try reader.string(name))

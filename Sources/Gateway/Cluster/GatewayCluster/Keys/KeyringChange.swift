@@ -64,7 +64,7 @@ extension KeyringChange {
         var action: String?
         var key: [UInt8]?
         var id: String?
-        while let name = try reader.nextName() {
+        while let name = try reader.nextName(optional: ["key", "id"]) {
             switch name {
             case "action": action = try reader.string(name)
             case "key": key = try Self.key(base64: try reader.string(name))

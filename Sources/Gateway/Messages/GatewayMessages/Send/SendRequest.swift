@@ -14,9 +14,11 @@ struct SendRequest {
     private static let options: [String] = [
         "reliable", "timeout", "wait", "durable", "ttl", "follow", "topic",
     ]
+    fileprivate static let choices: [String] = ["owner", "near", "service", "meta"]
     /// The fields of a JSON body.
-    static let fieldNames: [String] =
-        ["to", "owner", "near", "service", "meta"] + options + PayloadFields.names
+    static let fieldNames: [String] = ["to"] + choices + options + PayloadFields.names
+    private static let optionalNames: [String] =
+        ["to"] + choices + options + PayloadFields.optionalNames
 
     private(set) var payload: [UInt8] = []
     private(set) var recipients = SendRecipients.members(.everyoneElse)
@@ -77,7 +79,7 @@ struct SendRequest {
         var fields = PayloadFields()
         var (isAddressed, hasOptions): (Bool, Bool) = (false, false)
         var chosen: SendRecipients?
-        while let field = try reader.nextField() {
+        while let field = try reader.nextField(optional: Self.optionalNames) {
             if case "to" = field {
                 recipients = try reader.recipients("to")
                 isAddressed = true
@@ -339,7 +341,7 @@ extension JSONBodyReader {
         if let known = knownNames() { return .members(.named(known)) }
         guard try enterInnerObject() else { return .members(.named(try names(field))) }
         var choice: MemberChoice?
-        while let name = try nextInnerName() {
+        while let name = try nextInnerName(optional: SendRequest.choices) {
             guard try read(name, into: &choice) else {
                 throw .invalidRequest(
                     field: field,

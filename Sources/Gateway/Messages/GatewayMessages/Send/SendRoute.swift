@@ -135,7 +135,7 @@ struct BroadcastRoute: Sendable {
         guard try BodyType(request) == .json else { return request.body }
         var reader = try JSONBodyReader(request.body)
         var (fields, payload): (PayloadFields, [UInt8]) = (PayloadFields(), [])
-        while let field = try reader.nextField() {
+        while let field = try reader.nextField(optional: PayloadFields.optionalNames) {
             guard try fields.read(field, from: &reader, into: &payload) else {
                 throw .unknownField(
                     reader.name(of: field),

@@ -66,17 +66,27 @@ package struct JSONBodyReader {
     }
 
     /// The name of the next member, `nil` at the end of the body; read its value next.
-    package mutating func nextName() throws(Problem) -> String? {
-        guard let field = try nextField() else { return nil }
+    ///
+    /// - `optional`: the members that are skipped if they are `null`. Clients that write every
+    ///   field of a model send that for the fields without a value.
+    package mutating func nextName(optional: @autoclosure () -> [String] = []) throws(Problem)
+        -> String?
+    {
+        guard let field = try nextField(optional: optional()) else { return nil }
         return name(of: field)
     }
 
     package func name(of field: JSONString) -> String { reader.text(of: field) }
 
-    /// Like `nextName()`, for members that each line of a batch may have.
-    package mutating func nextField() throws(Problem) -> JSONString? {
-        if let name = try take({ reader throws(JSONError) in try reader.nextCheckedKey() }) {
-            return name
+    /// Like `nextName(optional:)`, for members that each line of a batch may have.
+    package mutating func nextField(optional: @autoclosure () -> [String]) throws(Problem)
+        -> JSONString?
+    {
+        while let field = try take({ reader throws(JSONError) in try reader.nextCheckedKey() }) {
+            guard (try? reader.kind()) == .null, optional().contains(name(of: field)) else {
+                return field
+            }
+            try take { reader throws(JSONError) in try reader.null() }
         }
         try take { reader throws(JSONError) in try reader.finish() }
         return nil
@@ -158,15 +168,19 @@ package struct JSONBodyReader {
         return ranges
     }
 
-    /// Enters the next value if it is an object; `nextInnerName()` then reads its members.
+    /// Enters the next value if it is an object; `nextInnerName` then reads its members.
     package mutating func enterInnerObject() throws(Problem) -> Bool {
         guard try kind() == .object else { return false }
         try take { reader throws(JSONError) in try reader.enterObject() }
         return true
     }
 
-    package mutating func nextInnerName() throws(Problem) -> String? {
-        try take { reader throws(JSONError) in try reader.nextKey() }
+    package mutating func nextInnerName(optional: [String] = []) throws(Problem) -> String? {
+        while let name = try take({ reader throws(JSONError) in try reader.nextKey() }) {
+            guard (try? reader.kind()) == .null, optional.contains(name) else { return name }
+            try take { reader throws(JSONError) in try reader.null() }
+        }
+        return nil
     }
 
     /// Reads recipients that an earlier line has spelt alike; otherwise reads nothing.

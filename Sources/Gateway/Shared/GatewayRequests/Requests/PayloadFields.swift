@@ -9,6 +9,8 @@ import TextForms
 /// They append the payload to the caller's bytes, which may hold those of earlier lines.
 package struct PayloadFields {
     package static let names = ["text", "json", "base64", "key", "value"]
+    /// Those for which `null` counts as absent; `"json":null` alone is a payload.
+    package static let optionalNames: [String] = names.filter { $0 != "json" }
 
     private var key: JSONString?
     private var value: UInt64?

@@ -32,7 +32,7 @@ struct Registration: Sendable {
         var address: String? = nil
         var tags: [String] = []
         var options: [InstanceOption: String] = defaults
-        while let field = try reader.nextName() {
+        while let field = try reader.nextName(optional: Self.fields.filter { $0 != "address" }) {
             switch (field, InstanceOption(rawValue: field)) {
             case ("address", _): address = Self.withoutLocalhost(try reader.string(field))
             case ("replace", _): replaces = try reader.bool(field)
