@@ -337,6 +337,7 @@ import Testing
             ("q/batch", #"{"jobs":[\#(job),{"text":"b","ttl":"0s"}]}"#, 400, "jobs[1]: ttl"),
             ("q/batch", #"{"jobs":[\#(job),7]}"#, 400, "jobs[1]: "),
             ("q/batch", #"{"jobs":[]}"#, 400, "no job"),
+            ("q/jobs", #"{"jobs":[\#(job)]}"#, 400, "/batch"),
             ("q/jobs?attempts=0", job, 400, "attempts"),
             ("q/jobs", #"{"text":"a","attributes":{"a b":""}}"#, 400, "name of an attribute"),
             (

@@ -161,6 +161,10 @@ private struct JobsRequest {
                 attributes = try Self.attributes(from: &reader)
                 continue
             }
+            guard name != "jobs" else {
+                let step: String = "post {\"jobs\":[...]} to /queues/{name}/batch."
+                throw .unknownField(name, known: [], otherwise: step)
+            }
             guard Self.optionNames.contains(name) else {
                 let known: [String] = ["text", "json", "base64", "attributes"] + Self.optionNames
                 throw .unknownField(name, known: known)
