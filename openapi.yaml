@@ -17,7 +17,7 @@ info:
       up to 2^64-1. A byte-order mark before the text is ignored.
     - Unknown fields of a body and unknown parameters are errors.
     - `null` for an optional field counts as absent; up to 0.8.0 it gets 400. The exceptions are
-      `json` as the only payload, a queue's settings, and the values of tags and attributes.
+      `json` as the only payload, the only recipient, a queue's settings, and the values of tags and attributes.
     - Durations are numbers with units, the largest unit first: `500ms`, `1.5s`, `1h30m`, `2d`. They
       are whole milliseconds. A node up to 0.5.0 takes one whole number with `ms`, `s`, `m` or `h`.
     - `HEAD` works wherever `GET` does. An unsupported method gets 405 with `Allow`.

@@ -81,6 +81,10 @@ import Testing
                 + "not a number."
         ),
         (
+            #"{"text":"x","to":null}"#, "to",
+            "to is null; name a recipient, or leave it out for all."
+        ),
+        (
             #"{"text":"x","to":[null]}"#, "to",
             "to must be a name, an array of names, or an object with owner, near, service or meta, "
                 + "not null."

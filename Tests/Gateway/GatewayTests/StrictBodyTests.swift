@@ -108,6 +108,7 @@ import Testing
         Case("null for the only content", #"{"text":null}"#),
         Case("null for an unknown member", #"{"text":"x","ot":null}"#, field: "ot"),
         Case("null for a tag", #"{"text":"x","meta":{"role":null}}"#, field: "meta.role"),
+        Case("null for the only recipient", #"{"text":"x","owner":null}"#, field: "owner"),
         Case("null for the only choice", #"{"text":"x","to":{"owner":null}}"#, field: "to"),
         Case("a number for a word", #"{"text":"x","reliable":1}"#, field: "reliable"),
         Case("an object for names", #"{"text":"x","to":{}}"#, field: "to"),

@@ -19,6 +19,8 @@ package struct JSONBodyReader {
     ///
     /// Lines that spell a list alike share one array, which also saves comparing their names.
     private var lists: [(spelling: Range<Int>, names: [String])] = []
+    /// The optional members that were skipped since the last `takeNulls()`.
+    private var nulls: [String] = []
 
     /// Enters the object.
     package init(_ body: [UInt8]) throws(Problem) {
@@ -76,6 +78,8 @@ package struct JSONBodyReader {
         return name(of: field)
     }
 
+    package mutating func takeNulls() -> [String] { exchange(&nulls, with: []) }
+
     package func name(of field: JSONString) -> String { reader.text(of: field) }
 
     /// Like `nextName(optional:)`, for members that each line of a batch may have.
@@ -86,6 +90,7 @@ package struct JSONBodyReader {
             guard (try? reader.kind()) == .null, optional().contains(name(of: field)) else {
                 return field
             }
+            nulls.append(name(of: field))
             try take { reader throws(JSONError) in try reader.null() }
         }
         try take { reader throws(JSONError) in try reader.finish() }
