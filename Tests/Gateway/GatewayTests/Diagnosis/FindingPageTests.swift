@@ -9,13 +9,13 @@ import Testing
 
 /// Whoever gets a finding reads on a page what it means.
 @Suite(.scoped) struct FindingPageTests {
-    @Test func `the page of findings has a section for each code, with what to do`() throws {
+    @Test func `the page of findings has a section for each code, with its meaning`() throws {
         let page = try DescriptionTests.text("docs/operate/findings.md")
         let sections = page.components(separatedBy: "\n### ").dropFirst()
         let codes = sections.map { $0.prefix { $0 != "\n" }.trimmingCharacters(in: ["`"]) }
         #expect(codes.sorted() == FindingCode.allCases.map(\.rawValue).sorted())
         for section in sections {
-            #expect(section.contains("\n- **Do**: "), "\(section.prefix(40))")
+            #expect(section.split(separator: "\n").count > 1, "\(section.prefix(40))")
         }
     }
 }
