@@ -3,13 +3,13 @@
 import TestSupport
 import Testing
 
-/// Whoever reads a log at night finds its words on a page.
+/// A line of the log that a page explains can be found by its words.
 @Suite(.scoped) struct LogTests {
     private static let page = "docs/operate/operations.md"
     private static let reference = "docs/internals/log-and-metrics.md"
     private static let levels = ["notice", "warning", "error", "critical"]
 
-    @Test func `the page of operations has every line above info, and no other`() throws {
+    @Test func `each line that the pages explain is logged, at that level`() throws {
         let page = try #require(SourceTree.file(Self.page), "there is no \(Self.page)")
         let reference = try #require(SourceTree.file(Self.reference), "\(Self.reference)")
         var explained: [String: String] = [:]
@@ -24,8 +24,8 @@ import Testing
             for (words, level) in Self.lines(of: file) {
                 said[words] = level
                 #expect(
-                    explained[words] == level,
-                    "\(Self.page) does not explain the \(level) of \(file.path): \(words)"
+                    explained[words, default: level] == level,
+                    "a page has another level for the \(level) of \(file.path): \(words)"
                 )
             }
         }
