@@ -223,7 +223,7 @@ import Testing
         let rows = try Self.rows(under: "## Codes")
         let errors = Dictionary(grouping: DescriptionTests.errors, by: \.body.code)
         #expect(rows.map(\.first) == errors.keys.sorted().map { "`\($0)`" })
-        for row in rows where row.count == 5 {
+        for row in rows where row.count == 4 {
             let meant = errors[row[0].trimmingCharacters(in: ["`"])] ?? []
             let statuses = Set(meant.map { "\($0.status.code)" }).sorted()
             #expect(row[1] == statuses.joined(separator: ", "), "\(row[0])")
@@ -231,7 +231,7 @@ import Testing
             #expect(row[2] == (again.count > 1 ? "◐" : again == [true] ? "●" : ""), "\(row[0])")
         }
         for row in rows {
-            #expect(row.count == 5 && row.dropFirst(3).allSatisfy(Self.isSentence), "\(row)")
+            #expect(row.count == 4 && row.dropFirst(3).allSatisfy(Self.isSentence), "\(row)")
         }
     }
 
