@@ -127,6 +127,12 @@ import Testing
         #expect(page.value("process_cpu_seconds_total") ?? 0 > 0)
     }
 
+    @Test func `each released metric is still served, with its type`() async throws {
+        let served = try await Self.page().families.map { "\($0.name) \($0.type)" }
+        let released = try Self.text("Tests/Released/metrics.txt").components(separatedBy: "\n")
+        #expect(released.count > 100 && Set(released).subtracting(served) == [""])
+    }
+
     @Test func `each metric on the page is served as the page says`() async throws {
         let page = try await Self.page()
         var described: [String: (type: String, unit: String, labels: Set<String>, help: String)] =
