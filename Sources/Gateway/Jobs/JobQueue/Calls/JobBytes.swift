@@ -35,18 +35,12 @@ struct JobWriter {
 
     /// Seven bits in each byte, the lowest first; the highest bit says that more follow.
     mutating func add(_ number: UInt64) {
-        guard number >= 0x80 else { return bytes.append(UInt8(truncatingIfNeeded: number)) }
-        // A time has eight bytes, and an append for each costs three times as much.
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 10) { digits in
-            var (rest, last): (UInt64, Int) = (number, 0)
-            while rest >= 0x80 {
-                digits[last] = UInt8(truncatingIfNeeded: rest) | 0x80
-                rest >>= 7
-                last += 1
-            }
-            digits[last] = UInt8(truncatingIfNeeded: rest)
-            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: digits[...last]))
+        var rest = number
+        while rest >= 0x80 {
+            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
+            rest >>= 7
         }
+        bytes.append(UInt8(rest))
     }
 
     mutating func add(_ count: Int) { add(UInt64(count)) }

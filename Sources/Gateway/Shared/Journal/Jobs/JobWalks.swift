@@ -17,7 +17,7 @@ extension JobRows {
         var bound: Job.ID?
         if tally.keys.count > 0 {
             bound = try firstID(
-                "WHERE id > ? ORDER BY id LIMIT 1 OFFSET ?",
+                "SELECT id FROM job WHERE id > ? ORDER BY id LIMIT 1 OFFSET ?",
                 [.id(id), .count(Self.keysOfRow * limit.rows)]
             )
         }
@@ -63,17 +63,17 @@ extension JobRows {
     package mutating func lastID(withKeyOf id: Job.ID) throws(Failure) -> Job.ID? {
         guard !memory.absentKeys.contains(id.key) else { return nil }
         let last: Job.ID? = try firstID(
-            "WHERE id BETWEEN ? AND ? ORDER BY id DESC",
+            "SELECT id FROM job WHERE id BETWEEN ? AND ? ORDER BY id DESC",
             [.id(id.idsOfKey.lowerBound), .id(id.idsOfKey.upperBound)]
         )
         if last == nil { memory.noteAbsence(ofKey: id.key) }
         return last
     }
 
-    private func firstID(_ condition: String, _ parameters: [StoredValue]) throws(Failure) -> Job
+    private func firstID(_ sql: String, _ parameters: [StoredValue]) throws(Failure) -> Job
         .ID?
     {
-        try values("SELECT id FROM job " + condition, parameters, jobs: 1) {
+        try values(sql, parameters, jobs: 1) {
             row throws(StorageFailure) in (try row.id(0), 1)
         }
         .first
