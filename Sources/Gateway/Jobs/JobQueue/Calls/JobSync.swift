@@ -18,6 +18,8 @@ package struct JobSyncCall: Equatable, Sendable {
     }
 
     /// Asks for a queue's settings, and for the jobs that an id's idempotency key belongs to.
+    ///
+    /// One without a queue belongs to a `KeyCheck`.
     package struct Question: Hashable, Sendable {
         let queue: String
         var key: Job.ID?

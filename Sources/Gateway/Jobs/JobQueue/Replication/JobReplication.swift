@@ -17,7 +17,7 @@ package struct JobReplication: Sendable {
 
     package private(set) var nextDeadline: Instant?
     /// The calls whose contents another member has stored; it grows while a backlog moves.
-    private(set) var copyingCalls: Int = 0
+    private var copyingCalls: Int = 0
     private var replica: Replica
     private var peers: [String: SyncPeer] = [:]
     /// The jobs of one call, and of one step through the table.
@@ -50,7 +50,6 @@ package struct JobReplication: Sendable {
 
     package var members: QueueMembers { _read { yield replica.members } }
     var name: String { replica.name }
-    var hasSwept: Bool { sweep.isOver }
     /// What senders, workers and operators may do at this member.
     package var requests: JobRequests { JobRequests(replica: replica) }
 
@@ -94,6 +93,14 @@ package struct JobReplication: Sendable {
         !tally.unsent.keys.contains(where: replica.members.takesJobs)
     }
 
+    func holdings(_ tally: JobTally) -> JobHoldings {
+        var holdings: JobHoldings = requests.holdings(tally)
+        holdings.copyingCalls = copyingCalls
+        holdings.isFlushed = isFlushed(tally)
+        holdings.isSwept = sweep.isOver || tally.isEmpty
+        return holdings
+    }
+
     /// Whether the member has confirmed all changes from before that time.
     func hasFlushed(to member: String, since time: Instant) -> Bool {
         flushedAt[member].map { $0 >= time } == true
@@ -105,6 +112,8 @@ package struct JobReplication: Sendable {
     {
         inquiries.knowledge(of: question, beside: tally.settings[question.queue], replica, at: now)
     }
+
+    mutating func noteDisk(_ tally: JobTally) { sweep.keyCheck.noteDisk(tally) }
 
     mutating func callSoon(_ members: [String]) { wanted.formUnion(members) }
 
@@ -317,9 +326,6 @@ package struct JobReplication: Sendable {
         for entry in call.entries(fitting: room) {
             for (ids, known) in try table.parts(of: entry.job.ids) {
                 let part: JobSyncCall.Entry = entry.part(entry.job.ids.offsets(of: ids))
-                if sweep.keyCheck.note(part.job, over: known, from: (member, call.run)) {
-                    beginSweep(at: now)
-                }
                 let answer = try replica.store(
                     part,
                     over: known,
@@ -334,13 +340,24 @@ package struct JobReplication: Sendable {
             }
         }
         for question in call.questions {
-            var known = JobSyncReply.Knowledge(settings: table.tally.settings[question.queue])
-            if let key = question.key { known.jobsOfKey = try table.jobs(reusingKeyOf: key) }
-            reply.knowledge.append(known)
+            reply.knowledge.append(try answer(question, in: &table))
             inquiries.noteQuestion(of: member, at: now)
         }
         reply.peerState = peerState(towards: member, table.tally, at: now)
         return reply
+    }
+
+    private func answer<Table: JobTable>(_ question: JobSyncCall.Question, in table: inout Table)
+        throws(Table.Failure) -> JobSyncReply.Knowledge
+    {
+        var known = JobSyncReply.Knowledge(settings: table.tally.settings[question.queue])
+        guard let key = question.key else { return known }
+        if !question.queue.isEmpty {
+            known.jobsOfKey = try table.jobs(reusingKeyOf: key)
+        } else if sweep.keyCheck.hasStarted(with: try table.record(JobSeries(key))) {
+            known.jobsOfKey = 1
+        }
+        return known
     }
 
     private mutating func hear(

@@ -5,21 +5,26 @@ import Determinism
 /// Finds out whether a member that has restarted still has the keys that it has confirmed.
 ///
 /// Offering them all again would take minutes. But a disk that was replaced or set back lacks the
-/// *end* of what it has confirmed. So for each earlier run of the member, one question asks for the
-/// last key of that run. If the member lacks the key, or offers a job whose end it has confirmed,
-/// it gets all keys of that run again.
+/// *end* of what it has confirmed. So for each earlier run, the member is asked whether it has
+/// started with the last keys of that run. If not, it gets all keys of that run again.
+///
+/// Such a question has no queue. Members up to 0.8.0 deny it, and so get all keys.
 struct KeyCheck: Sendable {
     typealias Question = JobSyncCall.Question
 
     /// The open questions for each member; `nil` until the sweep has begun.
-    private var open: [String: [Question: [KeyTally.Source]]]?
+    private var open: [String: [Job.ID: [KeyTally.Source]]]?
     /// The sources whose confirmations no longer count.
     private var lost: Set<KeyTally.Source> = []
+    /// When the latest job with a key had been finished, as this run has found its disk.
+    private var finishedAtStart: Instant?
 
     /// The members that have yet to answer.
     var awaited: [String] { open.map { Array($0.keys) } ?? [] }
 
     mutating func restart() { open = nil }
+
+    // MARK: Asking
 
     /// Chooses the questions, once for each sweep.
     mutating func begin(_ keys: KeyTally, _ replica: Replica) {
@@ -31,39 +36,25 @@ struct KeyCheck: Sendable {
             guard name != replica.name, replica.members.answers(name),
                 let member = replica.members.members[name], member.run != confirmed.source.run
             else { continue }
-            // Members tell of a key only to a sender that uses it for other payloads.
-            let question =
-                Question(queue: confirmed.last.queue, key: confirmed.last.id.withOtherPayloads)
-            open?[name, default: [:]][question, default: []].append(confirmed.source)
+            for id in [confirmed.lastFinished.id, confirmed.lastHeard.id] {
+                open?[name, default: [:]][id, default: []].append(confirmed.source)
+            }
         }
     }
 
     func questions(for member: String) -> [Question] {
-        open?[member]?.keys.sorted { $0.key ?? 0 < $1.key ?? 0 } ?? []
+        open?[member]?.keys.sorted().map { Question(queue: "", key: $0) } ?? []
     }
 
-    /// A member of 0.5.0 gives no answers, and so gets all keys.
     mutating func hear(_ reply: JobSyncReply, to questions: [Question], from member: String) {
         guard var own = open?[member] else { return }
-        for (index, question) in questions.enumerated() {
-            guard let sources = own.removeValue(forKey: question),
+        for (index, question) in questions.enumerated() where question.queue.isEmpty {
+            guard let id = question.key, let sources = own.removeValue(forKey: id),
                 index >= reply.knowledge.count || reply.knowledge[index].jobsOfKey == nil
             else { continue }
             lost.formUnion(sources.filter { $0.run != reply.run })
         }
         open?[member] = own.isEmpty ? nil : own
-    }
-
-    /// Notes a job that a member offers in that run; returns whether it shows a further loss.
-    mutating func note(
-        _ job: Job,
-        over known: JobRecord?,
-        from member: (name: String, run: UInt64)
-    ) -> Bool {
-        guard job.phase != .done, let known, known.remembersKey, let copy = known[member.name],
-            copy.state == .current, copy.run ?? 0 < member.run
-        else { return false }
-        return lost.insert(KeyTally.Source(copy, of: job.id)).inserted
     }
 
     /// No key that is lost somewhere ends earlier; `nil` if none is lost.
@@ -77,5 +68,18 @@ struct KeyCheck: Sendable {
         where copy.state == .current && lost.contains(KeyTally.Source(copy, of: record.job.id)) {
             record.copies[index].state = .behind
         }
+    }
+
+    // MARK: Answering
+
+    /// Call this before each input; only the first call counts.
+    mutating func noteDisk(_ tally: JobTally) {
+        if finishedAtStart == nil { finishedAtStart = tally.keys.lastFinish }
+    }
+
+    /// Whether this run has started with the key; a third member may have sent it since.
+    func hasStarted(with record: JobRecord?) -> Bool {
+        guard let finish = record?.keyFinish, let finishedAtStart else { return false }
+        return finish <= finishedAtStart
     }
 }

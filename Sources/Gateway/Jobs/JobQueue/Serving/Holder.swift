@@ -125,6 +125,7 @@ package struct Holder: Sendable {
         in table: inout Table,
         at now: Instant
     ) throws(Table.Failure) {
+        replication.noteDisk(table.tally)
         let bytesBefore = table.tally.bytes
         defer { diskRoom -= max(0, table.tally.bytes - bytesBefore) }
         switch input {
@@ -390,11 +391,5 @@ package struct Holder: Sendable {
         return .counts(counts, limitBytes: limits.bytesOfQueue)
     }
 
-    package func holdings(_ tally: JobTally) -> JobHoldings {
-        var holdings = replication.requests.holdings(tally)
-        holdings.copyingCalls = replication.copyingCalls
-        holdings.isFlushed = replication.isFlushed(tally)
-        holdings.isSwept = replication.hasSwept || tally.isEmpty
-        return holdings
-    }
+    package func holdings(_ tally: JobTally) -> JobHoldings { replication.holdings(tally) }
 }

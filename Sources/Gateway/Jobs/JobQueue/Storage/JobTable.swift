@@ -32,8 +32,6 @@ package struct JobRecord: Equatable, Sendable {
         package var isKnownToLack: Bool { state == .lacking && ownRun != nil }
     }
 
-    /// An array of one, so that the dozens of copies in a transaction share the job.
-    private var shared: [Job]
     package var copies: [Copy] = []
     /// Set in a *tombstone*: the job is done, or this member keeps it no more.
     ///
@@ -42,6 +40,10 @@ package struct JobRecord: Equatable, Sendable {
     package var endedAt: Instant?
     /// Whether this member's content has failed its check, and must come from another replica.
     package var isDamaged: Bool = false
+    /// An array of one, so that the dozens of copies in a transaction share the job.
+    ///
+    /// It stands last, since `==` compares in this order, and the others differ more cheaply.
+    private var shared: [Job]
 
     package init(_ job: Job) { shared = [job] }
 
@@ -77,9 +79,11 @@ package struct JobRecord: Equatable, Sendable {
 
     /// Until when the tombstone must remember its idempotency key; `nil` for other records.
     package var keyEnd: Instant? {
-        guard remembersKey, let end = job.history.since ?? endedAt else { return nil }
-        return end + (job.id.hasBriefKey ? Self.briefKeyMemory : Self.keyMemory)
+        keyFinish.map { $0 + (job.id.hasBriefKey ? Self.briefKeyMemory : Self.keyMemory) }
     }
+
+    /// When the job of such a tombstone was finished.
+    var keyFinish: Instant? { remembersKey ? job.history.since ?? endedAt : nil }
 
     package var remembersKey: Bool { job.phase == .done && job.id.hasKey }
 

@@ -33,8 +33,9 @@ package struct KeyTally: Sendable {
     /// The keys that one source has confirmed.
     struct Confirmed: Sendable {
         let source: Source
-        /// The last one that it has confirmed, and when.
-        var last: (time: Instant, id: Job.ID, queue: String)
+        /// Its last keys: by the end of their jobs, and by the last call, since old keys move too.
+        var lastFinished: (time: Instant, id: Job.ID)
+        var lastHeard: (time: Instant, id: Job.ID)
         var count: Int = 0
         /// None of them ends earlier.
         var firstEnd: Instant
@@ -46,6 +47,8 @@ package struct KeyTally: Sendable {
     package private(set) var count: Int = 0
     private(set) var groups: [String: [Group]] = [:]
     private(set) var confirmed: [Confirmed] = []
+    /// When the latest of their jobs was finished.
+    private(set) var lastFinish = Instant(nanoseconds: .min)
     /// Whether a key may be in no group.
     private(set) var isOverflown: Bool = false
 
@@ -54,6 +57,7 @@ package struct KeyTally: Sendable {
         let jobs: Int = sign * record.job.count
         let end: Instant = record.keyEnd ?? .origin
         count += jobs
+        lastFinish = max(lastFinish, record.keyFinish ?? lastFinish)
         for copy in record.copies where copy.state == .current {
             confirm(record, by: Source(copy, of: record.job.id), jobs: jobs, end: end)
         }
@@ -66,14 +70,18 @@ package struct KeyTally: Sendable {
     }
 
     private mutating func confirm(_ record: JobRecord, by source: Source, jobs: Int, end: Instant) {
-        let last = (record.endedAt ?? .origin, record.job.id.firstOfRequest, record.job.queue)
+        let finished = (record.keyFinish ?? .origin, record.ids.end)
+        let heard = (record.endedAt ?? .origin, record.ids.end)
         let index: Int = confirmed.lastIndex { $0.source == source } ?? confirmed.endIndex
         if index == confirmed.endIndex {
-            confirmed.append(Confirmed(source: source, last: last, firstEnd: end))
+            confirmed.append(
+                Confirmed(source: source, lastFinished: finished, lastHeard: heard, firstEnd: end)
+            )
         }
         confirmed[index].count += jobs
         confirmed[index].firstEnd = min(confirmed[index].firstEnd, end)
-        if jobs > 0, last > confirmed[index].last { confirmed[index].last = last }
+        if finished > confirmed[index].lastFinished { confirmed[index].lastFinished = finished }
+        if heard > confirmed[index].lastHeard { confirmed[index].lastHeard = heard }
         if confirmed[index].count == 0 { confirmed.remove(at: index) }
     }
 }

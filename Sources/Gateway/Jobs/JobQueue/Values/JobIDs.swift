@@ -63,11 +63,6 @@ extension Job.ID {
 
     var hasBriefKey: Bool { hasKey && (self >> 40) & 0xFF_FFFF == 0 }
 
-    /// An id that uses the same key for other payloads.
-    var withOtherPayloads: Job.ID { self ^ 1 << 40 }
-
-    var firstOfRequest: Job.ID { self & ~(0xFFFF << 24) }
-
     /// The bits that all ids with the same idempotency key share.
     package var key: UInt64 { UInt64(self >> 64) }
 
