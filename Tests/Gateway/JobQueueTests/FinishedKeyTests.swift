@@ -20,8 +20,8 @@ extension Holders {
 
     /// Adds and finishes a job for each key, and lets the clients go.
     fileprivate func finish(keys: Range<Int>, at index: Int = 0) {
-        _ = ask(.add(keys.map { job(key: $0) }, minCopies: 2), at: index)
-        work(at: index)
+        for key in keys { _ = ask(.add([job(key: key)], minCopies: 2), at: index) }
+        #expect(work(at: index).count == keys.count)
         pass(.seconds(2))
     }
 
@@ -38,7 +38,7 @@ extension Holders {
 }
 
 /// The idempotency keys of finished jobs, over restarts and changes of disks.
-@Suite(.scoped) struct KeyTests {
+@Suite(.scoped) struct FinishedKeyTests {
     @Test(arguments: [0, 1])
     func `a restart with the same disk sends no key`(index: Int) {
         let cluster = Holders(3)
@@ -86,6 +86,16 @@ extension Holders {
         #expect(cluster.work().count == 1)
         cluster.restart(0, disk: backup)
         #expect(cluster.keys(at: 0) == 6)
+    }
+
+    @Test func `an empty disk is noticed though it has got the last key since its start`() {
+        let cluster = Holders(2)
+        cluster.finish(keys: 0..<20)
+        let last = LeaseToken(job: cluster.job(key: 19).id, lease: 1, member: cluster.ranked[0])
+        cluster.start(cluster.ranked[0], disk: MemoryTable())
+        _ = cluster.ask(.acknowledge([last]))
+        for _ in 0..<3 { cluster.pass(.seconds(2)) }
+        #expect(cluster.keys(at: 0) == 20)
     }
 
     @Test func `a brief key ends after half an hour, and that passes for no lost disk`() {
