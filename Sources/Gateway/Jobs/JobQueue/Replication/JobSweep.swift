@@ -23,11 +23,13 @@ struct JobSweep: Sendable {
     private static let hurryPause: Duration = .milliseconds(200)
     /// Queues that one such look covers.
     private static let hurriedQueues: Int = 500
-    /// The rows of a page beside clients, and the pause after one that has changed any.
+    /// The rows of a page beside clients, and the pauses after one without and with changes.
     ///
     /// Clients share its transaction and its call. Pages of 1,000 rows slowed them fortyfold.
     private static let gentleRows: Int = 32
-    private static let gentlePause: Duration = .milliseconds(16)
+    private static let gentlePause: (reading: Duration, writing: Duration) = (
+        .milliseconds(1), .milliseconds(16)
+    )
     /// How long after their last job further clients are expected.
     private static let clientMemory: Duration = .seconds(1)
 
@@ -78,7 +80,8 @@ struct JobSweep: Sendable {
             let isBusy: Bool = now < busyUntil
             let limit = PageLimit(jobs: pageSize, rows: isBusy ? Self.gentleRows : pageSize)
             let hasChanged: Bool = try walk(&replica, limit, in: &table, at: now)
-            nextPage = now + (isBusy && hasChanged ? Self.gentlePause : .zero)
+            let pause: Duration = hasChanged ? Self.gentlePause.writing : Self.gentlePause.reading
+            nextPage = now + (isBusy ? pause : .zero)
         }
         isHurrying = hasBacklog(of: 1, table.tally, replica.members)
         if case .jobs = stage { isHurrying = true }
