@@ -50,6 +50,7 @@ package struct JobRecord: Equatable, Sendable {
     package var job: Job {
         _read { yield shared[0] }
         _modify { yield &shared[0] }
+        set { shared = [newValue] }
     }
 
     /// How long a tombstone outlasts the calls that may still be on their way.
@@ -278,7 +279,8 @@ extension JobTable {
     }
 
     mutating func records(of ids: JobSeries) throws(Failure) -> [JobRecord] {
-        try parts(of: ids).compactMap(\.record)
+        guard ids.count > 1 else { return try record(ids).map { [$0] } ?? [] }
+        return try parts(of: ids).compactMap(\.record)
     }
 
     /// Cuts the record to its first jobs whose contents pass their check, and returns those.

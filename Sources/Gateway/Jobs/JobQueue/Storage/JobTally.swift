@@ -103,25 +103,25 @@ package struct JobTally: Sendable {
     }
 
     private mutating func note(_ record: JobRecord, after former: JobRecord?) {
-        let job: Job = record.job
         if record.needsRepair != (former?.needsRepair ?? false) {
-            damaged[job.id] = record.needsRepair ? job.queue : nil
-            if record.needsRepair, former?.isDamaged == false { newlyDamaged.append(job) }
+            damaged[record.job.id] = record.needsRepair ? record.job.queue : nil
+            if record.needsRepair, former?.isDamaged == false { newlyDamaged.append(record.job) }
         }
-        if let values = job.settings {
-            settings[job.queue] = values
-            changedQueues.insert(job.queue)
+        if let values = record.job.settings {
+            settings[record.job.queue] = values
+            changedQueues.insert(record.job.queue)
         }
-        if let failure = job.history.failures.last, !failure.error.isEmpty, record.endedAt == nil,
-            job.isFailing || job.phase == .dead,
-            errors[job.queue].map({ $0.time <= failure.time }) ?? true
+        if let failure = record.job.history.failures.last, !failure.error.isEmpty,
+            record.endedAt == nil,
+            record.job.isFailing || record.job.phase == .dead,
+            errors[record.job.queue].map({ $0.time <= failure.time }) ?? true
         {
-            errors[job.queue] = failure
+            errors[record.job.queue] = failure
         }
-        let primary: String = former?.job.primary ?? job.primary
-        let isFinished: Bool = job.phase == .done && former?.job.phase != .done
-        if former == nil ? job.version == 1 && !isFinished : isFinished { hasServed = true }
-        if isFinished || primary != job.primary, record.isUnsent(to: primary) {
+        let primary: String = former?.job.primary ?? record.job.primary
+        let isFinished: Bool = record.job.phase == .done && former?.job.phase != .done
+        if former == nil ? record.job.version == 1 && !isFinished : isFinished { hasServed = true }
+        if isFinished || primary != record.job.primary, record.isUnsent(to: primary) {
             overruled.insert(primary)
         }
     }

@@ -70,8 +70,12 @@ struct JobMemory: Sendable {
         unwritten.count > Self.unwrittenLimit.rows || unwrittenKeys > Self.unwrittenLimit.keys
     }
 
-    func recent(_ id: Job.ID) -> JobRow? {
-        latest?.ids.contains(id) == true ? latest : newer[id] ?? older[id] ?? unwritten[id]
+    /// A row that is found is mostly saved next, so it becomes the `latest`.
+    mutating func recent(_ id: Job.ID) -> JobRow? {
+        if latest?.ids.contains(id) == true { return latest }
+        guard let row = newer[id] ?? older[id] ?? unwritten[id] else { return nil }
+        latest = row
+        return row
     }
 
     func isAbsent(_ id: Job.ID) -> Bool {

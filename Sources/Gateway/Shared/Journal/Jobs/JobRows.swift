@@ -157,22 +157,26 @@ package struct JobRows: JobTable {
         var unsent = memory.unsent.removeValue(forKey: member) ?? UnsentJobs()
         defer { memory.unsent[member] = unsent }
         var found: [JobRecord] = []
-        var starts: Set<Job.ID> = []
         var count: Int = 0
-        func take(_ record: JobRecord) {
-            let ids: JobSeries = record.ids
-            guard record.isUnsent(to: member), starts.insert(ids.start).inserted else { return }
-            guard count < wanted else { return unsent.add(ids.start) }
-            found.append(record)
-            count += ids.count
-        }
         while count < wanted, let id = unsent.takeFirst() {
-            if let row = try row(id) { take(row.record) }
+            guard let row = try row(id), row.ids.start == id, row.record.isUnsent(to: member)
+            else { continue }
+            found.append(row.record)
+            count += row.ids.count
         }
         if count < wanted {
             let page = try records(after: unsent.searched, limit: Self.searchLimit)
             unsent.searched = page.jobCount < Self.searchLimit ? nil : page.last?.ids.end
-            page.forEach(take)
+            let taken = Set<Job.ID>(found.map(\.ids.start))
+            for record in page
+            where record.isUnsent(to: member) && !taken.contains(record.ids.start) {
+                guard count < wanted else {
+                    unsent.add(record.ids.start)
+                    continue
+                }
+                found.append(record)
+                count += record.ids.count
+            }
         }
         // A series that does not fit goes first next time, instead of being cut.
         if count > limit, found.count > 1 { unsent.putBack(found.removeLast().job.id) }
