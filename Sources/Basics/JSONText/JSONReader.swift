@@ -61,6 +61,12 @@ package struct JSONReader {
         }
     }
 
+    /// Whether the next value begins like `null`.
+    package mutating func isAtNull() -> Bool {
+        skipWhitespace()
+        return offset < end && bytes[offset] == UInt8(ascii: "n")
+    }
+
     package mutating func enterObject() throws(JSONError) { try enter(UInt8(ascii: "{")) }
 
     /// Reads the next key of the current object; `nil` at its end.

@@ -89,13 +89,12 @@ struct SendRequest {
             hasOptions = true
             try readMember(reader.name(of: field), from: &reader, chosen: &chosen)
         }
-        let nulls: [String] = reader.takeNulls()
         if case .chosen(let choice) = chosen {
             guard !isAddressed else { throw Self.isAddressedTwice(choice) }
             recipients = .chosen(choice)
         } else if !isAddressed {
             // A client whose variable has no value must not reach everyone by mistake.
-            if let name = nulls.first(where: { $0 == "to" || Self.choices.contains($0) }) {
+            if let name = reader.nulls.first(where: { $0 == "to" || Self.choices.contains($0) }) {
                 let reason: String = "\(name) is null; name a recipient, or leave it out for all."
                 throw .invalidRequest(field: name, reason: reason)
             }

@@ -19,8 +19,8 @@ package struct JSONBodyReader {
     ///
     /// Lines that spell a list alike share one array, which also saves comparing their names.
     private var lists: [(spelling: Range<Int>, names: [String])] = []
-    /// The optional members that were skipped since the last `takeNulls()`.
-    private var nulls: [String] = []
+    /// The optional members that were skipped in the present object.
+    package private(set) var nulls: [String] = []
 
     /// Enters the object.
     package init(_ body: [UInt8]) throws(Problem) {
@@ -41,6 +41,7 @@ package struct JSONBodyReader {
 
     /// Enters the object in a part of the body, as if that part were the whole body.
     package mutating func enterObject(in range: Range<Int>) throws(Problem) {
+        if !nulls.isEmpty { nulls = [] }
         text = range
         reader.restart(in: try BodyText.json(in: range, of: reader.bytes))
         let kind = try take { reader throws(JSONError) in try reader.kind() }
@@ -78,8 +79,6 @@ package struct JSONBodyReader {
         return name(of: field)
     }
 
-    package mutating func takeNulls() -> [String] { exchange(&nulls, with: []) }
-
     package func name(of field: JSONString) -> String { reader.text(of: field) }
 
     /// Like `nextName(optional:)`, for members that each line of a batch may have.
@@ -87,7 +86,7 @@ package struct JSONBodyReader {
         -> JSONString?
     {
         while let field = try take({ reader throws(JSONError) in try reader.nextCheckedKey() }) {
-            guard (try? reader.kind()) == .null, optional().contains(name(of: field)) else {
+            guard reader.isAtNull(), optional().contains(name(of: field)) else {
                 return field
             }
             nulls.append(name(of: field))
@@ -182,7 +181,7 @@ package struct JSONBodyReader {
 
     package mutating func nextInnerName(optional: [String] = []) throws(Problem) -> String? {
         while let name = try take({ reader throws(JSONError) in try reader.nextKey() }) {
-            guard (try? reader.kind()) == .null, optional.contains(name) else { return name }
+            guard reader.isAtNull(), optional.contains(name) else { return name }
             try take { reader throws(JSONError) in try reader.null() }
         }
         return nil
