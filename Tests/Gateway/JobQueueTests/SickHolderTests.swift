@@ -316,6 +316,15 @@ import Testing
         #expect(pauses == [1, 2, 4, 8, 16, 32, 60, 60])
     }
 
+    @Test func `a full disk that has failed serves again once its reserve is free`() {
+        var health = DiskHealth()
+        health.noteFailure(at: .origin)
+        health.note(commit(room: -4 << 20), otherHolders: 1, at: .origin + .seconds(2))
+        #expect(health.isStopped)
+        health.note(commit(room: 0), otherHolders: 1, at: .origin + .seconds(3))
+        #expect(health.trouble == .full && !health.isStopped)
+    }
+
     @Test func `a full disk that has hung serves again, so that it can be emptied`() {
         var health = DiskHealth()
         health.noteHang(otherHolders: 1, at: .origin)

@@ -52,6 +52,10 @@ package struct DiskHealth: Sendable {
     ///
     /// Those jobs may have been done or purged elsewhere, so afterwards the member tries.
     private static let pausesOfFull: Int = 8
+    /// The room with which a disk that has failed serves again: most of its reserve is free.
+    ///
+    /// With less, its small trial commit would pass, and the next handover would fail again.
+    private static let leastRoom: Int = -1 << 20
     /// How long a full member that had to return leaves it to later names to give up.
     private static let precedenceTime: Duration = QueueBudget.step * 2
 
@@ -107,7 +111,9 @@ package struct DiskHealth: Sendable {
         } else if trouble != nil {
             if hasRecovered(commit, at: now) {
                 trouble = nil
-            } else if trouble != .fails, isQuickAgain(commit, at: now) {
+            } else if trouble != .fails || commit.room >= Self.leastRoom,
+                isQuickAgain(commit, at: now)
+            {
                 // Only a member that serves can hand its jobs over, or purge them.
                 trouble = .full
             }
