@@ -143,7 +143,9 @@ final class BackupFile {
             defer { connection.close() }
             connection.obey(interruption)
             let pages = try connection.row("PRAGMA page_count")?.count(0) ?? 0
-            let needed = limits.backupRoom(forDataBytes: pages * 4_096)
+            // The file never shrinks, and the copy leaves its free pages out.
+            let unused = try connection.row("PRAGMA freelist_count")?.count(0) ?? 0
+            let needed = limits.backupRoom(forDataBytes: (pages - unused) * 4_096)
             let free = DiskSpace(at: directory).free
             guard free >= needed else {
                 shortage = .noRoomForBackup(directory: directory, needed: needed, free: free)
