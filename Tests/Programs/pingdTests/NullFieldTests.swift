@@ -18,6 +18,7 @@ import Testing
         let rest: String = Self.nulls("json base64 delay ttl attempts backoff attributes")
         #expect(try post("jobs?attempts=7", #"{"text":"a",\#(rest)}"#) == 200)
         #expect(try post("batch?attempts=7", #"{"jobs":[{\#(rest),"text":"b"}]}"#) == 200)
+        #expect(try post("jobs", #"{"text":null,\#(rest)}"#) == 400)
         let jobs = try node.lease("&limit=2")
         try #require(jobs.compactMap(\.text).sorted() == ["a", "b"])
         #expect(jobs.allSatisfy { $0.attempts == 7 })

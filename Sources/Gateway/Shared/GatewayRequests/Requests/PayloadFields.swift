@@ -58,7 +58,12 @@ package struct PayloadFields {
     /// Leaves only the payload behind the earlier bytes; the body must give exactly one.
     package func complete(_ bytes: inout [UInt8], of reader: JSONBodyReader) throws(Problem) {
         switch (key, value) {
-        case (nil, nil): if count != 1 { try choose(in: &bytes, pingPong: nil) }
+        case (nil, nil):
+            // Beside other payloads that are null, `"json":null` is a forgotten one too.
+            let isForgotten: Bool =
+                !reader.nulls.isEmpty && null(in: bytes) != nil
+                && reader.nulls.contains(where: Self.names.contains)
+            if count != 1 || isForgotten { try choose(in: &bytes, pingPong: nil) }
         case (let key?, let value?):
             let start: Int = bytes.count
             reader.lend(key) { PingPongMessage.encode(key: $0, value: value, to: &bytes) }
@@ -69,13 +74,18 @@ package struct PayloadFields {
         }
     }
 
+    /// The place of `json` if that is `null`.
+    private func null(in bytes: [UInt8]) -> Range<Int>? {
+        json.flatMap { bytes[$0].elementsEqual("null".utf8) ? $0 : nil }
+    }
+
     private func choose(in bytes: inout [UInt8], pingPong: Range<Int>?) throws(Problem) {
         let candidates = [("key", pingPong), ("text", text), ("json", json), ("base64", base64)]
         var given: [(name: String, range: Range<Int>)] = candidates.compactMap { name, range in
             range.map { (name, $0) }
         }
         // Some generated clients write a null for what they were not given.
-        let null: Range<Int>? = json.flatMap { bytes[$0].elementsEqual("null".utf8) ? $0 : nil }
+        let null: Range<Int>? = self.null(in: bytes)
         if null != nil { given.removeAll { $0.name == "json" } }
         guard !given.isEmpty else {
             throw .invalidRequest(
