@@ -115,8 +115,8 @@ extension StrandedBody {
             names.prefix(Self.shownQueues).joined(separator: ", ")
             + (names.count > Self.shownQueues ? ", ..." : "")
         return "no other holder can take the settings of \(quantity(names.count, "queue")) "
-            + "(\(shown)), so the defaults would apply; to keep the settings, let another node "
-            + "with --data-dir join while this one runs"
+            + "(\(shown)), so the defaults may apply; to keep the settings, resume a drained node, "
+            + "or let another one with --data-dir join while this one runs"
     }
 
     /// `nil` if no messages and no jobs are stranded.
