@@ -65,7 +65,7 @@ extension JournalStore {
                 position = page.last
             }
             counts += [all.filter(\.remembersKey).jobCount, table.tally.keys.count]
-            lastOfKey = try table.lastID(withKeyOf: keyedIDs.start)
+            lastOfKey = try table.ids(withKeyOf: keyedIDs.start)?.upperBound
             records = [all.flatMap(\.singles).sorted { $0.job.id < $1.job.id }]
             for record in records[0] {
                 payloads.append(try table.contents(record.ids).filter { $0 != nil })

@@ -93,10 +93,10 @@ package struct MemoryTable: JobTable {
         return (records(page.map(\.id)), page.count < limit.jobs ? nil : page.last)
     }
 
-    package func lastID(withKeyOf id: Job.ID) -> Job.ID? {
-        ids[..<ids.index(above: id.idsOfKey.upperBound)].last.flatMap {
-            $0.key == id.key ? $0 : nil
-        }
+    package func ids(withKeyOf id: Job.ID) -> ClosedRange<Job.ID>? {
+        let all: ClosedRange<Job.ID> = id.idsOfKey
+        let own = ids[ids.index(above: all.lowerBound - 1)..<ids.index(above: all.upperBound)]
+        return own.first.map { $0...(own.last ?? $0) }
     }
 
     package func due(in queue: String, of primary: String, by now: Instant, limit: Int)

@@ -206,7 +206,7 @@ extension JobReplication {
         at now: Instant
     ) throws(Table.Failure) -> Bool {
         for key in keys {
-            guard try table.lastID(withKeyOf: key) == nil,
+            guard try table.ids(withKeyOf: key) == nil,
                 let known = knowledge(of: .init(queue: queue, key: key), table.tally, at: now),
                 known.jobsOfKey == nil
             else { return false }

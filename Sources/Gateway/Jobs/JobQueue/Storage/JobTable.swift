@@ -203,8 +203,8 @@ package protocol JobTable {
     /// The records that remember a key, in the order of its end; some may come again, or later.
     mutating func keys(after position: JobPosition, _ limit: PageLimit) throws(Failure)
         -> JobPage<JobPosition>
-    /// The highest id that has the same idempotency key.
-    mutating func lastID(withKeyOf id: Job.ID) throws(Failure) -> Job.ID?
+    /// From an id of the first record with the same idempotency key, to the last id with it.
+    mutating func ids(withKeyOf id: Job.ID) throws(Failure) -> ClosedRange<Job.ID>?
     /// The scheduled jobs of a primary that are due, the earliest first.
     mutating func due(in queue: String, of primary: String, by now: Instant, limit: Int)
         throws(Failure) -> [JobRecord]
@@ -307,10 +307,12 @@ extension JobTable {
     }
 
     /// Counts the jobs that were added with this id's key and other payloads; `nil` without any.
+    ///
+    /// After a partition a key may have two requests. At every release, the lower ids then count.
     mutating func jobs(reusingKeyOf id: Job.ID) throws(Failure) -> Int? {
-        guard id.hasKey, let last = try lastID(withKeyOf: id), last.reusesKey(of: id) else {
+        guard id.hasKey, let ids = try ids(withKeyOf: id), ids.lowerBound.reusesKey(of: id) else {
             return nil
         }
-        return last.line + 1
+        return (ids.upperBound.reusesKey(of: id) ? ids.upperBound : ids.lowerBound).line + 1
     }
 }

@@ -60,7 +60,16 @@ extension JobRows {
         .prefix(jobs: limit)
     }
 
-    package mutating func lastID(withKeyOf id: Job.ID) throws(Failure) -> Job.ID? {
+    package mutating func ids(withKeyOf id: Job.ID) throws(Failure) -> ClosedRange<Job.ID>? {
+        guard let last = try lastID(withKeyOf: id) else { return nil }
+        let first: Job.ID? = try firstID(
+            "SELECT id FROM job WHERE id >= ? ORDER BY id",
+            [.id(id.idsOfKey.lowerBound)]
+        )
+        return min(first ?? last, last)...last
+    }
+
+    mutating func lastID(withKeyOf id: Job.ID) throws(Failure) -> Job.ID? {
         guard !memory.absentKeys.contains(id.key) else { return nil }
         let last: Job.ID? = try firstID(
             "SELECT id FROM job WHERE id BETWEEN ? AND ? ORDER BY id DESC",
