@@ -132,6 +132,15 @@ import Testing
         }
     }
 
+    @Test func `an empty folder is not healthy, unless it has a hidden file`() throws {
+        try write("www/a", "one")
+        let node = try serve("www")
+        unlink("\(top)/www/a")
+        try wait(for: 0, at: node)
+        try write("www/.keep", "")
+        try wait(for: 1, at: node)
+    }
+
     @Test func `a file that shrinks cuts its response, and is closed`() throws {
         let size: Int = 1 << 30
         try write("www/large", "")

@@ -172,7 +172,7 @@ package enum ServiceState: Equatable, Sendable {
         case .unknown: "The member announces a state that this pingd does not know."
         case .failing(.refused): "The application does not accept connections."
         case .failing(.unresolved): "The application's host name does not resolve."
-        case .failing(.unreadable): "The folder or its fallback is missing, or cannot be read."
+        case .failing(.unreadable): "The folder or its fallback is missing, empty or unreadable."
         case .failing(.timeout): "The application does not answer its check in time."
         case .failing(.busy): "The application is full, or too busy to answer its check in time."
         case .failing(.command): "The command of the check fails."

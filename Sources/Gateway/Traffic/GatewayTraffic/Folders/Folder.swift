@@ -63,7 +63,13 @@ final class Folder: Sendable {
         var subject: String = "The folder"
         do throws(Errno) {
             let root = try FolderRoot(disk)
-            // An empty release must not replace a good one.
+            // An empty release must not replace a good one. Docker mounts a missing folder so.
+            if try root.isEmpty() {
+                return .failed(
+                    .unreadable,
+                    "The folder is empty; if that is meant, add a file .keep."
+                )
+            }
             subject = "The folder's fallback"
             if let fallback, case .folder = try root.find(fallback) { throw Errno(code: EISDIR) }
         } catch {

@@ -57,6 +57,22 @@ struct FolderRoot: Sendable {
     /// Whether `findCached` can succeed.
     var servesLoops: Bool { folder.system.isLocal && !isLedOut }
 
+    /// Waits for the disk; a folder that was deleted is empty too.
+    func isEmpty() throws(Errno) -> Bool {
+        let number: Int32 = openat(folder.number, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard number >= 0 else { throw .last }
+        guard let entries = fdopendir(number) else {
+            defer { close(number) }
+            throw .last
+        }
+        defer { closedir(entries) }
+        while let entry = readdir(entries) {
+            let name = withUnsafeBytes(of: &entry.pointee.d_name) { Array($0.prefix { $0 != 0 }) }
+            if !name.elementsEqual(".".utf8), !name.elementsEqual("..".utf8) { return false }
+        }
+        return true
+    }
+
     /// Never waits for a disk; `nil` leaves the decision to `find`.
     func findCached(_ path: FolderPath) -> FoundFile? {
         guard servesLoops else { return nil }
