@@ -76,7 +76,8 @@ enum NodeRules {
                     + (node.reload.lacksGuard
                         ? "its settings, and serves a site without their new guard."
                         : "a setting or certificate; its next start may fail."),
-                advice: "On \(node.name), correct this and reload again: \(reason)."
+                advice: "On \(node.name), correct this and reload again: \(reason)"
+                    + (reason.hasSuffix("?") ? "" : ".")
             )
         ]
     }
