@@ -10,6 +10,7 @@ application listen on the same port, and both have steady visitors. Each round d
   restart          `restart` of the applications, or of pingd too
   scale            `up -d --scale` with other numbers of replicas
   recreate_pingd   pingd gets a new container
+  down_and_up      all containers and their network are made anew
 
 Docker asks the host's resolver for the name of a stopped container. Each round also draws whether
 that says NXDOMAIN or SERVFAIL, or is silent. After the rounds on one host, the second host joins,

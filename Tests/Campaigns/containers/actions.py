@@ -51,4 +51,9 @@ def recreate_pingd(host: Host, chance: random.Random) -> None:
     host.run("docker compose up -d --force-recreate pingd")
 
 
-ACTIONS: list[Action] = [update, swap, take_over, restart, scale, recreate_pingd]
+def down_and_up(host: Host, chance: random.Random) -> None:
+    host.save_logs()
+    host.run("docker compose down && docker compose up -d")
+
+
+ACTIONS: list[Action] = [update, swap, take_over, restart, scale, recreate_pingd, down_and_up]

@@ -42,6 +42,7 @@ def try_compose(hosts: list[Host], rounds: Rounds, pebble: Pebble,
     first, second = hosts
     actions = [one for one in ACTIONS if one.__name__ in options.only] or ACTIONS
     first.run(block("Serve a site with Compose", 0))
+    first.run(block("Serve a site with Compose", 1))
     rounds.add(first)
     orders = pebble.orders
     for action in plan(actions, options.rounds, rounds.chance):
