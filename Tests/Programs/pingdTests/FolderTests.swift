@@ -178,6 +178,7 @@ import Testing
     }
 
     @Test func `a disk that hangs fails its check, bounds its queue, and leaves threads`() throws {
+        try write("a", "one")
         let threads = DiskThreads()
         let isFree = Watched(false)
         let hung = Watched(0)
