@@ -224,6 +224,9 @@ import Testing
     {
         struct Query: Decodable { let id: String }
         var (front, back) = try cluster(absence.flags)
+        // A member that goes on gives workers no time to ask, so its worker must wait already.
+        let next = "GET /queries/next?names=load&wait=60s"
+        let worker = absence.isSilence ? try TestConnection(back.httpAddress, request: next) : nil
         let cookie = try cookieOfBack()
         front = try begin(absence, of: back, beside: front)
         let returns = absence != .forGood
@@ -240,7 +243,7 @@ import Testing
                 back = try back.successor()
             }
             if absence != .overlapWithSerf {
-                let query: Query = try back.ask("GET /queries/next?names=load&wait=60s").decoded()
+                let query: Query = try (worker?.lastResponse() ?? back.ask(next)).decoded()
                 #expect(try back.ask("POST /queries/\(query.id)/answer", body: "low").status == 204)
             }
         }
