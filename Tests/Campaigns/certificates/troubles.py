@@ -5,11 +5,12 @@ import contextlib
 import http.client
 import json
 import os
-import re
 import signal
+import ssl
 import statistics
 import threading
 import time
+from pathlib import Path
 from typing import Any
 
 from certificates.authority import Exchange, StepCA
@@ -126,6 +127,16 @@ def mistakes(site: Site) -> str:
     return "each correction has worked at the reload; one order through a crash and two 404s"
 
 
+def damage_signature(file: Path) -> None:
+    """Flips a bit in the signature of the site's certificate, which leaves that readable."""
+    stored = json.loads(file.read_text())
+    first, end, rest = stored["certificate"]["pem"].partition(ssl.PEM_FOOTER)
+    encoded = ssl.PEM_cert_to_DER_cert(first + end)
+    changed = ssl.DER_cert_to_PEM_cert(encoded[:-1] + bytes([encoded[-1] ^ 1]))
+    stored["certificate"]["pem"] = changed.rstrip() + rest
+    file.write_text(json.dumps(stored))
+
+
 def sick_stores(site: Site) -> str:
     """A pipe in the place of a file hangs like a disk."""
     site.start()
@@ -137,10 +148,7 @@ def sick_stores(site: Site) -> str:
     files[0].unlink()
     os.mkfifo(files[0])
     damaged.end()
-    # A changed signature leaves the certificate readable.
-    files[1].write_text(re.sub(
-        r"(\w)(?=[\w+]{3}[^-]{12}-----END CERT)", lambda found: "B" if found[1] == "A" else "A",
-        files[1].read_text(), count=1))
+    damage_signature(files[1])
     hanging.start()
     damaged.start()
     check(site.agree() == certificate, "a sick disk has cost the certificate")
