@@ -79,8 +79,8 @@ extension JobRows {
         return last
     }
 
-    private func firstID(_ sql: String, _ parameters: [StoredValue]) throws(Failure) -> Job
-        .ID?
+    private func firstID(_ sql: String, _ parameters: [StoredValue])
+        throws(Failure) -> Job.ID?
     {
         try values(sql, parameters, jobs: 1) {
             row throws(StorageFailure) in (try row.id(0), 1)

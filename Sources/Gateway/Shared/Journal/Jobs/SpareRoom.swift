@@ -34,8 +34,7 @@ extension JobRows {
     /// The file's free pages, without the room that is promised to stored jobs.
     package func freedBytes() throws(Failure) -> Int {
         do throws(StorageFailure) {
-            let pages: Int = try connection.row("PRAGMA freelist_count")?.count(0) ?? 0
-            return max(0, 4_096 * pages - SpareRoom.promisedBytes(for: tally))
+            return max(0, try 4_096 * connection.freePages - SpareRoom.promisedBytes(for: tally))
         } catch {
             throw Failure(cause: error)
         }

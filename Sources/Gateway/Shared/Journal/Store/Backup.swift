@@ -143,8 +143,8 @@ final class BackupFile {
             defer { connection.close() }
             connection.obey(interruption)
             let pages = try connection.row("PRAGMA page_count")?.count(0) ?? 0
-            // The file never shrinks, and the copy leaves its free pages out.
-            let unused = try connection.row("PRAGMA freelist_count")?.count(0) ?? 0
+            // The copy leaves the free pages out.
+            let unused: Int = try connection.freePages
             let needed = limits.backupRoom(forDataBytes: (pages - unused) * 4_096)
             let free = DiskSpace(at: directory).free
             guard free >= needed else {

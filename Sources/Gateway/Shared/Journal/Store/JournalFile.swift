@@ -296,7 +296,7 @@ struct JournalFile: ~Copyable {
         func number(_ pragma: String) -> Int? {
             try? connection.row("PRAGMA \(pragma)")?.count(0)
         }
-        guard let pages = number("page_count"), let free = number("freelist_count"),
+        guard let pages = number("page_count"), let free = try? connection.freePages,
             let limit = number("max_page_count")
         else { return false }
         // The transaction that did not fit has freed its pages again.
@@ -317,7 +317,7 @@ struct JournalFile: ~Copyable {
         if logBytes > 0, !isCopying, (try? connection.emptyLog()) == true {
             disk = DiskSpace(at: path)
         }
-        let pages = 4_096 * ((try? connection.row("PRAGMA freelist_count")?.count(0)) ?? 0)
+        let pages = 4_096 * ((try? connection.freePages) ?? 0)
         let unused = max(0, pages - promised)
         let spare = disk.free - disk.reserve - max(0, promised - pages)
         // The file never shrinks. Messages that fit into its free pages need the disk only until

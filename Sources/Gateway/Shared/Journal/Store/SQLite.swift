@@ -155,6 +155,11 @@ final class Connection {
         return found
     }
 
+    /// The pages that deleted data has left; the file never shrinks.
+    var freePages: Int {
+        get throws(StorageFailure) { try row("PRAGMA freelist_count")?.count(0) ?? 0 }
+    }
+
     /// Reads row after row until `body` returns false.
     ///
     /// `body` must not run the same statement.
