@@ -76,14 +76,8 @@ struct ProcessStatistics: Sendable {
         let path = "/proc/self/fd"
         var status = stat()
         if stat(path, &status) == 0, status.st_size > 0 { return UInt64(status.st_size) }
-        guard let folder = opendir(path) else { return nil }
-        defer { closedir(folder) }
-        var count: UInt64 = 0
-        while let entry = readdir(folder) {
-            if entry.pointee.d_name.0 != CChar(bitPattern: UInt8(ascii: ".")) { count += 1 }
-        }
         // Without the descriptor that reads the folder.
-        return count - 1
+        return (try? FolderListing.names(in: path)).map { UInt64($0.dropFirst().count) }
     }
 
     private static func seconds(of clock: clockid_t) -> Double? {

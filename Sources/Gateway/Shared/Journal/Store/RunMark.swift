@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import Reactor
 
 /// An empty file beside the database, whose name has the number of the journal's last run.
 ///
@@ -15,19 +16,8 @@ struct RunMark {
         prefix = path + "-run-"
         let slash: String.Index = path.lastIndex(of: "/") ?? path.startIndex
         let start: Substring = prefix[slash...].dropFirst()
-        var found: [UInt64] = []
-        if let folder = opendir(String(path[...slash])) {
-            while let entry = readdir(folder) {
-                let name: String = withUnsafeBytes(of: &entry.pointee.d_name) {
-                    String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
-                }
-                if name.hasPrefix(start), let run = UInt64(name.dropFirst(start.count)) {
-                    found.append(run)
-                }
-            }
-            closedir(folder)
-        }
-        runs = found
+        let names: [String] = (try? FolderListing.names(in: String(path[...slash]))) ?? []
+        runs = names.filter { $0.hasPrefix(start) }.compactMap { UInt64($0.dropFirst(start.count)) }
     }
 
     var lastRun: UInt64? { runs.max() }

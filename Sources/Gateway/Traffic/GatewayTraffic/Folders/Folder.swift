@@ -64,7 +64,7 @@ final class Folder: Sendable {
         do throws(Errno) {
             let root = try FolderRoot(disk)
             // An empty release must not replace a good one. Docker mounts a missing folder so.
-            if try root.isEmpty() {
+            if try root.names(in: "", atMost: 1).isEmpty {
                 return .failed(
                     .unreadable,
                     "The folder is empty; if that is meant, add a file .keep."

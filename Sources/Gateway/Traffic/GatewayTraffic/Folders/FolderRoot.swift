@@ -57,20 +57,9 @@ struct FolderRoot: Sendable {
     /// Whether `findCached` can succeed.
     var servesLoops: Bool { folder.system.isLocal && !isLedOut }
 
-    /// Waits for the disk; a folder that was deleted is empty too.
-    func isEmpty() throws(Errno) -> Bool {
-        let number: Int32 = openat(folder.number, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard number >= 0 else { throw .last }
-        guard let entries = fdopendir(number) else {
-            defer { close(number) }
-            throw .last
-        }
-        defer { closedir(entries) }
-        while let entry = readdir(entries) {
-            let name = withUnsafeBytes(of: &entry.pointee.d_name) { Array($0.prefix { $0 != 0 }) }
-            if !name.elementsEqual(".".utf8), !name.elementsEqual("..".utf8) { return false }
-        }
-        return true
+    /// Waits for the disk; `path` is empty, or that of a subfolder.
+    func names(in path: String, atMost limit: Int) throws(Errno) -> [String] {
+        try FolderListing.names(in: String(decoding: place, as: UTF8.self) + path, atMost: limit)
     }
 
     /// Never waits for a disk; `nil` leaves the decision to `find`.
