@@ -82,6 +82,7 @@ import Testing
         try write("app/v1/a", "one")
         try write("app/v2/a", "two")
         try write("data/key", "key", mode: 0o600)
+        try write("data/open", "keeps the folder healthy")
         link("app/current", to: "v1")
         let node = try serve("app/current")
         let tag: String = try #require(try get("/a").fields["etag"])
@@ -139,6 +140,20 @@ import Testing
         try wait(for: 0, at: node)
         try write("www/.keep", "")
         try wait(for: 1, at: node)
+    }
+
+    // Root may read every file, so links to a private one stand for those that a user may not.
+    @Test func `a folder is not healthy if its index or all its files may not be read`() throws {
+        try write("key", "key", mode: 0o600)
+        try write("www/css/open", "open")
+        link("www/css/private", to: "../../key")
+        let node = try serve("www")
+        link("www/index.html", to: "../key")
+        try wait(for: 0, at: node)
+        unlink("\(top)/www/index.html")
+        try wait(for: 1, at: node)
+        unlink("\(top)/www/css/open")
+        try wait(for: 0, at: node)
     }
 
     @Test func `a file that shrinks cuts its response, and is closed`() throws {

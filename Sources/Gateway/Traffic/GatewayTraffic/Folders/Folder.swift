@@ -60,18 +60,24 @@ final class Folder: Sendable {
     func check() -> CheckResult {
         let now: Instant = MonotonicClock.now
         keep(nil) { ($0 ?? now) <= now }
-        var subject: String = "The folder"
+        var subject: String = "The folder \(disk.path)"
         do throws(Errno) {
             let root = try FolderRoot(disk)
+            switch try FolderSample(of: root) {
+            case .usable: break
             // An empty release must not replace a good one. Docker mounts a missing folder so.
-            if try root.names(in: "", atMost: 1).isEmpty {
-                return .failed(
-                    .unreadable,
-                    "The folder is empty; if that is meant, add a file .keep."
-                )
+            case .empty:
+                let sentence: String = "\(subject) is empty; if that is meant, add a file .keep."
+                return .failed(.unreadable, sentence)
+            case .denied(let file):
+                let sentence: String =
+                    "pingd may not read \(disk.path)/\(file); let its user read the folder's files."
+                return .failed(.unreadable, sentence)
             }
-            subject = "The folder's fallback"
-            if let fallback, case .folder = try root.find(fallback) { throw Errno(code: EISDIR) }
+            subject = "The fallback in \(disk.path)"
+            if let fallback, case .folder = try root.find(fallback.bytes) {
+                throw Errno(code: EISDIR)
+            }
         } catch {
             let sentence: String = "\(subject) cannot be read: \(error)."
             return .failed(error.isShortage ? .busy : .unreadable, sentence)
@@ -88,7 +94,7 @@ final class Folder: Sendable {
 
     private static func find(_ path: FolderPath, in root: FolderRoot) -> Outcome {
         do throws(Errno) {
-            switch try root.find(path) {
+            switch try root.find(path.bytes) {
             case .file(let file): return .file(file, path)
             case .folder: return path.isIndex ? .status(.notFound) : .redirect
             }

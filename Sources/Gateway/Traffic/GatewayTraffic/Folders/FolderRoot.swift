@@ -92,8 +92,8 @@ struct FolderRoot: Sendable {
     }
 
     /// Waits for the disk; throws `ENOENT` for a pipe or a device too, which it does not open.
-    func find(_ path: FolderPath) throws(Errno) -> Finding {
-        let real: [UInt8] = try Self.resolved(place + path.bytes)
+    func find(_ path: [UInt8]) throws(Errno) -> Finding {
+        let real: [UInt8] = try Self.resolved(place + path)
         let isInside: Bool = (real + [Self.slash]).starts(with: place)
         let mustBePublic: Bool = isLedOut || !isInside
         let names: [ArraySlice<UInt8>] = real.dropFirst(isInside ? place.count : 0)
