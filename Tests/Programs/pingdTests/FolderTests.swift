@@ -137,7 +137,7 @@ import Testing
         try write("www/a", "one")
         let node = try serve("www")
         unlink("\(top)/www/a")
-        try wait(for: 0, at: node)
+        try eventually { try node.ask("GET /status").body.contains("\(top)/www is empty") }
         try write("www/.keep", "")
         try wait(for: 1, at: node)
     }

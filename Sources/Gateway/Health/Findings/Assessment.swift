@@ -116,9 +116,9 @@ package struct Assessment: Sendable {
                 .compactMap(\.member)
             let ending: [String] = (facts.members.known ?? facts.surveyed ?? []).notable
                 .filter { !$0.isServing }.map(\.name)
-            applications +=
-                ServiceRules(services: services, starved: Set(starved), ending: Set(ending))
-                .findings
+            var rules = ServiceRules(services: services, starved: Set(starved), ending: Set(ending))
+            rules.ownPlaces = facts.node.known?.traffic.places ?? [:]
+            applications += rules.findings
             applications += facts.missingRecords.findings
             unchecked += facts.missingRecords.unchecked
         }

@@ -114,6 +114,8 @@ struct ServiceRules: Sendable {
     let starved: Set<String>
     /// The members that stop or leave, and have drained their instances for that.
     var ending: Set<String> = []
+    /// See `TrafficFacts.places`.
+    var ownPlaces: [String: String] = [:]
 
     var findings: [FindingBody] {
         var all: [FindingBody] = []
@@ -140,8 +142,15 @@ struct ServiceRules: Sendable {
             since: failing.map(\.since).min(),
             "The service \(service.name) fails its check at \(failing.map(\.label).inWords).",
             advice: "Start or repair the application there; other instances get its requests.",
-            evidence: failing.prefix(Self.namedInstances).map(\.evidence)
+            evidence: evidence(of: failing, in: service)
         )
+    }
+
+    private func evidence(of instances: [ServiceFacts.Instance], in service: ServiceFacts)
+        -> [String]
+    {
+        (ownPlaces[service.name].map { ["At this node: \($0)"] } ?? [])
+            + instances.prefix(Self.namedInstances).map(\.evidence)
     }
 
     private func changes(_ service: ServiceFacts) -> FindingBody? {
@@ -238,7 +247,7 @@ struct ServiceRules: Sendable {
             advice: unchecked.isEmpty
                 ? "Start, repair or resume an instance. To list them: pingctl services \(name)."
                 : "Free file descriptors at \(Set(unchecked).sorted().inWords); a check needs one.",
-            evidence: service.instances.prefix(Self.namedInstances).map(\.evidence)
+            evidence: evidence(of: service.instances, in: service)
         )
     }
 }

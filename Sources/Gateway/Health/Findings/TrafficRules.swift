@@ -56,6 +56,8 @@ package struct TrafficFacts: Sendable {
     package var flaps: [Flap] = []
     /// Why own standbys fail their checks, by service.
     package var standbys: [String: String] = [:]
+    /// Why the folder or the host name of an own instance fails, by service.
+    package var places: [String: String] = [:]
 
     package init() {}
 }

@@ -40,6 +40,7 @@ extension TrafficFeature {
             sites.hasTrustedCertificate(for: $0)
         }
         facts.traffic.standbys = services.table.failingStandbys
+        facts.traffic.places = services.table.failingPlaces
         facts.expectations = expectations
         facts.isBufferHanging = requests.disk.isHanging
     }

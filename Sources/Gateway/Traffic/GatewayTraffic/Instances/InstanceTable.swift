@@ -115,6 +115,16 @@ struct InstanceTable: Sendable {
         return reasons
     }
 
+    /// The sentences that name a folder or a host which fails, by service; members lack the names.
+    var failingPlaces: [String: String] {
+        var sentences: [String: String] = [:]
+        for instance in all
+        where [.failing(.unreadable), .failing(.unresolved)].contains(instance.state) {
+            sentences[instance.name.service.text] = instance.serving.failure
+        }
+        return sentences
+    }
+
     /// The ids of expired instances by service, and of failing ones in the last third of the ttl.
     ///
     /// The doctor reads this before it reads the instances. Without the overlap, an expiry between
