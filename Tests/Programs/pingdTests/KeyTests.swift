@@ -140,6 +140,7 @@ import Testing
     @Test func `a keyring that is not there, or endless, is refused`() throws {
         let missing = try Settings.refusal(["--keyring", "/nonexistent"])
         #expect(missing?.exitStatus == .configuration)
+        #expect(missing?.sentence.contains("set key or PINGD_KEY") == true)
         let long = try Self.file(String(repeating: " ", count: KeyringText.limitBytes + 1))
         let refusal = try Settings.refusal(["--keyring", long.path])
         #expect(

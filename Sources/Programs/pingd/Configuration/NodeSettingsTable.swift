@@ -79,8 +79,13 @@ enum ClusterSettingGroup: SettingGroup {
         valueName: "file",
         read: { texts, configuration throws(SettingError) in
             let path = texts[texts.count - 1]
-            if let key = configuration.key, !KeyringFile.exists(path) { return [key] }
-            return try KeyringFile.read(path: path)
+            if KeyringFile.exists(path) { return try KeyringFile.read(path: path) }
+            if let key = configuration.key { return [key] }
+            throw SettingError(
+                "\(path) does not exist, and no key is set to make it from",
+                nextStep: "set key or PINGD_KEY, or correct the path",
+                ofTarget: true
+            )
         },
         text: { _ in "" }
     )
