@@ -6974,6 +6974,10 @@ components:
           type: integer
           minimum: 0
           description: Jobs of queues that no other member has, or could take.
+        jobsAtDrained:
+          type: integer
+          minimum: 1
+          description: Further jobs, whose only other copy is at a drained member. Absent without any.
         queueSettings:
           type: array
           items: { type: string }

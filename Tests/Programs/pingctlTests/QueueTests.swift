@@ -89,6 +89,15 @@ import Testing
         }
     }
 
+    @Test func `a leave warns of jobs whose other copy is at a drained node`() throws {
+        let nodes = try NodeProcess.holders(2)
+        try nodes[0].add(3)
+        try nodes[1].run("queues drain")
+        let warning = "no other holder can take 3 jobs"
+        try eventually { try nodes[0].run("leave --dry-run").errors.contains(warning) }
+        #expect(try nodes[0].run("leave --yes", exitingWith: 2).errors.contains(warning))
+    }
+
     @Test func `a leave warns of settings that end with their last holder`() throws {
         let first = try NodeProcess.holder("one")
         for change in ["pause q", "pause other", "unpause other"] {

@@ -171,7 +171,7 @@ struct LeaveRoute: Sendable {
 
     /// `nil` if the journal does not tell.
     private func stranded() async -> StrandedBody? {
-        guard let journal = messages.journal else { return StrandedBody(nil, (0, [])) }
+        guard let journal = messages.journal else { return StrandedBody(nil, .init()) }
         guard let held = await journal.perform(.holdings(), within: Self.journalTimeout) else {
             return nil
         }
@@ -222,13 +222,14 @@ struct LeaveRoute: Sendable {
 
 extension StrandedBody {
     /// - `held`: `nil` for a node without a journal.
-    fileprivate init(_ held: Holdings?, _ queues: (jobs: Int, settings: [String])?) {
+    fileprivate init(_ held: Holdings?, _ queues: JobQueues.Stranded?) {
         self.init(
             inbox: held?.inbox ?? 0,
             deadLetters: held?.deadLetters ?? 0,
             outbox: held?.outbox ?? 0
         )
         jobs = queues?.jobs
+        if queues?.jobsAtDrained != 0 { jobsAtDrained = queues?.jobsAtDrained }
         if queues?.settings.isEmpty == false { queueSettings = queues?.settings }
     }
 }

@@ -196,17 +196,20 @@ package final class JobQueues: NodeFeature {
 
     // MARK: Ending
 
-    /// The jobs and settings that only this node has; `nil` if the journal does not tell.
+    /// The jobs and settings that no other holder has; `nil` if the journal does not tell.
     ///
     /// - `isPreview`: leaves out jobs whose copies are made within a second. Other holders may
     ///   be listed and yet cut off or full, so their presence alone promises nothing.
-    package func stranded(isPreview: Bool) async -> (jobs: Int, settings: [String])? {
-        guard isPreview, otherHolders > 0 else {
-            return await holdings().map { ($0.onlyHere, $0.strandedSettings) }
+    package func stranded(isPreview: Bool) async -> Stranded? {
+        let isLast: Bool = otherHolders == 0
+        guard isPreview, !isLast else {
+            return await holdings().map { Stranded($0, isLastHolder: isLast) }
         }
-        var fewest: (jobs: Int, settings: [String])?
+        var fewest: Stranded?
         await wait(atMost: Self.copyTimeout) { held in
-            fewest = (min(held.onlyHere, fewest?.jobs ?? .max), held.strandedSettings)
+            if held.onlyHere <= fewest?.jobs ?? .max {
+                fewest = Stranded(held, isLastHolder: false)
+            }
             return fewest?.jobs == 0
         }
         return fewest
@@ -292,6 +295,25 @@ package final class JobQueues: NodeFeature {
             )
         }
         try? await announce(.stopped)
+    }
+}
+
+extension JobQueues {
+    /// What a node that leaves cannot hand over.
+    package struct Stranded: Sendable {
+        package var jobs: Int = 0
+        /// The further jobs whose other copy is at a drained member.
+        package var jobsAtDrained: Int = 0
+        /// The names of the queues.
+        package var settings: [String] = []
+
+        package init() {}
+
+        fileprivate init(_ held: JobHoldings, isLastHolder: Bool) {
+            jobs = held.onlyHere
+            jobsAtDrained = isLastHolder ? held.withoutOtherHolder - held.onlyHere : 0
+            settings = held.strandedSettings
+        }
     }
 }
 

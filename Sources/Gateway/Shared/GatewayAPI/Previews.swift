@@ -9,6 +9,8 @@ package struct StrandedBody: APIBody {
     package var outbox: Int
     /// Jobs of queues that no other member has, or could take; `nil` from a node without queues.
     package var jobs: Int?
+    /// Further jobs, whose only other copy is at a drained member; `nil` without any.
+    package var jobsAtDrained: Int?
     /// The queues whose settings no other holder can take, sorted; `nil` without any.
     package var queueSettings: [String]?
 

@@ -42,9 +42,11 @@ struct LeaveCommand: NodeCommand {
         guard consent.yes || consent.dryRun || session.console.canAsk else { throw .unconfirmed }
         var (hasQueues, hadOwnJobs): (Bool, Bool) = (false, false)
         let before = try Consequences(asking: node, "/leave/preview", for: StrandedBody.self) {
-            (hasQueues, hadOwnJobs) = ($0.jobs != nil, $0.jobs ?? 0 > 0)
-            if let sentence = $0.sentence { $1.warn(sentence) }
-            if let sentence = $0.settingsSentence { $1.warn(sentence) }
+            body,
+            consequences in
+            (hasQueues, hadOwnJobs) = (body.jobs != nil, body.jobs ?? 0 > 0)
+            if let sentence = body.sentence { consequences.warn(sentence) }
+            for sentence in body.holderSentences { consequences.warn(sentence) }
         }
         if consent.dryRun {
             return consent.stop(before: before, of: "this node", in: session) ?? .done
@@ -69,9 +71,8 @@ struct LeaveCommand: NodeCommand {
         } else if hadOwnJobs, answer.body.stranded?.jobs == 0 {
             session.console.complain("other members have taken those jobs over")
         }
-        if let sentence = answer.body.stranded?.settingsSentence,
-            !before.sentences.contains(sentence)
-        {
+        for sentence in answer.body.stranded?.holderSentences ?? []
+        where !before.sentences.contains(sentence) {
             session.console.complain("now " + sentence)
         }
         guard answer.body.told else {
@@ -81,7 +82,8 @@ struct LeaveCommand: NodeCommand {
             )
             return .partly
         }
-        return answer.body.stranded?.jobs ?? 0 > 0 ? .partly : .done
+        let stranded: StrandedBody? = answer.body.stranded
+        return stranded?.jobs ?? 0 > 0 || stranded?.jobsAtDrained != nil ? .partly : .done
     }
 
     /// The timeout of a leave that may have jobs to hand over; `nil` if the cluster has no queue.
@@ -108,8 +110,17 @@ struct LeaveCommand: NodeCommand {
 extension StrandedBody {
     private static let shownQueues: Int = 3
 
+    /// What follows if this node is the last holder.
+    fileprivate var holderSentences: [String] {
+        let jobs: String? = jobsAtDrained.map {
+            "no other holder can take \(quantity($0, "job")), and the other copy is at a drained "
+                + "node; to hand all over, type there while this node runs: pingctl queues resume"
+        }
+        return [jobs, settingsSentence].compactMap { $0 }
+    }
+
     /// `nil` if no settings are stranded.
-    fileprivate var settingsSentence: String? {
+    private var settingsSentence: String? {
         guard let names = queueSettings, !names.isEmpty else { return nil }
         let shown: String =
             names.prefix(Self.shownQueues).joined(separator: ", ")
