@@ -1521,7 +1521,8 @@ paths:
       summary: The queues that have jobs, workers or settings
       description: >-
         The node asks every member that holds queues. `notKnown` names those that may have more
-        jobs, and are away or did not answer.
+        jobs, and are away or did not answer. A node that has never reached a member names the
+        silent addresses of its join list.
       tags: [queues]
       responses:
         '200':

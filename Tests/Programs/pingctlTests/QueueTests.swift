@@ -98,6 +98,15 @@ import Testing
         #expect(try nodes[0].run("leave --yes", exitingWith: 2).errors.contains(warning))
     }
 
+    @Test func `a first node does not know the queues behind its silent join address`() throws {
+        let (own, other) = (TestPort.address(), TestPort.address())
+        let first = try NodeProcess.holder("one", ["--bind", own, "--join", "\(own),\(other)"])
+        #expect(try first.run("queues", exitingWith: 2).errors.contains(other))
+        let second = try NodeProcess.holder("two", ["--bind", other, "--join", own])
+        try second.wait(forMembers: 2)
+        try eventually { try first.ask("GET /queues").body.contains(#""notKnown":[]"#) }
+    }
+
     @Test func `a leave warns of settings that end with their last holder`() throws {
         let first = try NodeProcess.holder("one")
         for change in ["pause q", "pause other", "unpause other"] {

@@ -2,10 +2,12 @@
 
 import Determinism
 import GatewayAPI
+import GatewayCluster
 import GatewayRequests
 import HTTP1
 import HTTPServer
 import JobQueue
+import Memberlist
 
 /// What operators do: `GET /queues`, and listing, retrying and discarding dead letters.
 struct QueuesRoute: Sendable {
@@ -36,7 +38,12 @@ struct QueuesRoute: Sendable {
 
     private func list(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
-        return Response(json: try await client.count())
+        var all: QueuesBody = try await client.count()
+        // A first node that knows no other disk may as well be cut off from all queues.
+        if all.notKnown.isEmpty, !client.access.roster.hasResumed {
+            all.notKnown = client.access.roster.readiness.unreachedAddresses.sorted()
+        }
+        return Response(json: all)
     }
 
     private func show(_ request: Request) async throws(Problem) -> Response {

@@ -229,6 +229,7 @@ final class Joins {
         node.publishIfChanged()
         node.readiness.hasJoined = true
         node.readiness.joinFailures = []
+        node.readiness.unreachedAddresses = []
         node.readiness.isRefused = false
     }
 
@@ -268,9 +269,9 @@ final class Joins {
         let reasons = report.failures.map { "\($0.address): \($0.reason)" }
         // That one address leads to this node explains nothing, if there are others.
         let others = report.failures.filter { attempt.failureKinds[$0.address] != [.thisNode] }
-        node.readiness.joinFailures = others.prefix(Self.shownFailures).map {
-            "\($0.address): \($0.reason)"
-        }
+            .prefix(Self.shownFailures)
+        node.readiness.joinFailures = others.map { "\($0.address): \($0.reason)" }
+        node.readiness.unreachedAddresses = others.map(\.address)
         node.readiness.isIncompatible = attempt.failureKinds.values.joined().contains(
             .incompatible
         )

@@ -322,6 +322,8 @@ extension Node {
         /// Why the last attempt to join failed, for some addresses of the join list, as `ADDRESS:
         /// REASON` without a full stop.
         package internal(set) var joinFailures: [String] = []
+        /// The addresses of `joinFailures`.
+        package internal(set) var unreachedAddresses: [String] = []
         /// Whether a program with another key, label or protocol answered the last attempt.
         package internal(set) var isIncompatible = false
         /// Whether the node still waits for some addresses of its join list to answer.
