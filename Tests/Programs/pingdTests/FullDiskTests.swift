@@ -196,6 +196,29 @@ struct FullDiskTests {
         try node.wait(for: "GET /status") { !$0.body.contains("journal-failing") }
     }
 
+    @Test(
+        .whenAsked,
+        .enabled(if: TestRun.hasNamespaces, "needs root, and unshare of the package util-linux")
+    )
+    func `a lease and a purge name the disk whose reserve another program has taken`() throws {
+        let place = try Temporary.folder().path
+        let script = #"mount -t tmpfs -o size=8m tmpfs "$1" && shift && exec "$@""#
+        let mounted = Place(entry: ["unshare", "--mount", "sh", "-c", script, "sh", place])
+        let node = try NodeProcess("one", ["--data-dir", place + "/data"], at: mounted)
+        let jobs = Array(repeating: #"{"text":"a"}"#, count: 100).joined(separator: ",")
+        try #require(
+            try node.ask("POST /queues/q/batch", body: #"{"jobs":[\#(jobs)]}"#).status == 200
+        )
+        let filler = "/proc/\(node.program.pid)/root\(place)/filler"
+        fill(filler)
+        // The first leases may still fit into the log.
+        try node.wait(for: "POST /queues/q/lease?wait=0s") { $0.body.contains("free 4 MiB") }
+        let refusal = try node.ask("POST /queues/q/purge")
+        #expect(refusal.status == 503 && refusal.body.contains("free 4 MiB"))
+        #expect(unlink(filler) == 0)
+        try node.wait(for: "POST /queues/q/purge") { $0.body.contains(#""deleted":100"#) }
+    }
+
     private func fill(_ path: String) {
         let file = open(path, O_CREAT | O_WRONLY | O_APPEND | O_CLOEXEC, 0o600)
         let block = [UInt8](repeating: 0, count: 4_096)

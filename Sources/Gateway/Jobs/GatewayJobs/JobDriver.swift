@@ -69,6 +69,8 @@ final class JobDriver: Sendable {
     }
 
     var trouble: DiskHealth.Trouble? { mailbox.withLock(\.health.trouble) }
+    /// Whether the disk lacks even the room to change a job.
+    var isOutOfRoom: Bool { mailbox.withLock { $0.health.isStopped && $0.isDiskFull } }
 
     // MARK: Inputs
 

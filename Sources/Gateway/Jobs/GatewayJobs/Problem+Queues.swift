@@ -41,6 +41,16 @@ extension Problem {
             .with(\.members, members.isEmpty ? nil : members)
     }
 
+    /// `holderUnavailable`, if the cause is known: the member lacks even its disk's reserve.
+    static func holderOutOfRoom(_ member: String, isSafe: Bool = true) -> Problem {
+        let detail: String =
+            "The disk of \"\(member)\" is so full that it cannot change or delete jobs; free 4 MiB "
+            + "there. The request may have been carried out in part."
+        let retry: Retry = isSafe ? .afterOneSecond : .useless
+        return Problem(.serviceUnavailable, "holder-unavailable", detail, retry: retry)
+            .with(\.members, [member])
+    }
+
     static func stopping(isSafe: Bool = true) -> Problem {
         let detail =
             isSafe

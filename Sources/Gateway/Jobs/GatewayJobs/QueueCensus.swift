@@ -51,6 +51,10 @@ struct QueueCensus: Sendable {
             await ask(round, within: control.timeout)
             control.take(answers)
         }
+        // The caller would report this node as a holder that is away.
+        if answers.missed == [client.localName], client.isOutOfRoom {
+            throw .holderOutOfRoom(client.localName)
+        }
         return control
     }
 

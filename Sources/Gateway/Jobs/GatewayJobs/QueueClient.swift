@@ -48,6 +48,9 @@ package final class QueueClient: Sendable {
         return view
     }
 
+    /// Whether this node is the only holder, and lacks even the room to change a job.
+    var isOutOfRoom: Bool { driver?.isOutOfRoom == true && directory.otherHolders == 0 }
+
     func membersChanged() { requester.membersChanged() }
 
     /// Refuses what a member of an earlier release would lose if it became a holder.
@@ -128,8 +131,11 @@ package final class QueueClient: Sendable {
         -> ClientResult?
     {
         let result: ClientResult? = await requester.ask(request, in: queue)
-        if case .failed(let failure) = result { throw Problem(failure, in: queue) }
-        return result
+        guard case .failed(let failure) = result else { return result }
+        if case .unavailable(_, let isSafe) = failure, isOutOfRoom {
+            throw .holderOutOfRoom(localName, isSafe: isSafe)
+        }
+        throw Problem(failure, in: queue)
     }
 
     private func askHolder(_ action: QueueRequest.Action, in queue: String) async throws(Problem)
