@@ -33,6 +33,8 @@ import Testing
                 sinceUnixSeconds: 1_798_370_963
             )
         }
+        var (unconfirmed, crowded) = (offer(.healthy), offer(.healthy))
+        (unconfirmed.nameTrouble, crowded.nameTrouble) = (.unconfirmed, .excess)
         let forms: [String: [ServiceOffer]] = [
             "starting": [offer(.starting)],
             "healthy": [offer(.healthy)],
@@ -41,6 +43,10 @@ import Testing
             "timeout": [offer(.failing(.timeout))],
             "broken": [offer(.failing(.broken))],
             "status": [offer(.failing(.status(503)))],
+            "unresolved": [offer(.failing(.unresolved))],
+            "unreadable": [offer(.failing(.unreadable))],
+            "name unconfirmed": [unconfirmed],
+            "addresses unused": [crowded],
             "https with a host": [offer(.healthy, api, .https, at: .init(host: "::1", port: 443))],
             "two": [offer(.healthy), offer(.healthy, db, .tcp, at: .init(port: 5_432))],
         ]

@@ -100,6 +100,8 @@ import Testing
             count.standIns = ["two": QueueCount(queue: "", waiting: 1, bytes: 257)]
             count.overruled = ["three"]
             replies.append(.counts([count], limitBytes: 10))
+            count.move = JobMoves.Report(milliseconds: 300, members: 2)
+            replies.append(.counts([count], limitBytes: 10))
         }
         let bytes = replies.map { $0.bytes(in: form) }
         #expect(bytes.map(QueueReply.read) == replies)
@@ -147,12 +149,24 @@ import Testing
             form: form
         )
         #expect(JobSyncCall.read(call.bytes) == call && JobSyncReply.read(reply.bytes) == reply)
-        try Released.expectKept(
-            record("job-sync", form),
-            in: [
-                "call: \(call.bytes.escaped)", "reply: \(reply.bytes.escaped)",
-                "id of the settings: \(id.jobText)",
-            ]
-        )
+        var lines: [String] = [
+            "call: \(call.bytes.escaped)", "reply: \(reply.bytes.escaped)",
+            "id of the settings: \(id.jobText)",
+        ]
+        if form == .third {
+            let check = JobSyncCall(
+                run: 1,
+                calleeRun: 2,
+                entries: [],
+                primaries: [:],
+                peerState: state,
+                questions: [.init(queue: "", key: 7)],
+                form: form
+            )
+            #expect(JobSyncCall.read(check.bytes) == check)
+            let brief = JobIDs.brieflyKeyed(1, hash: Array(1...32), for: "q")[0]
+            lines += ["check of keys: \(check.bytes.escaped)", "brief key: \(brief.jobText)"]
+        }
+        try Released.expectKept(record("job-sync", form), in: lines)
     }
 }

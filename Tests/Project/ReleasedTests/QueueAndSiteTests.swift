@@ -110,6 +110,14 @@ import WireSecurity
         try Released.expectKept("methods/site-guards.txt", in: lines)
     }
 
+    @Test func `today's gateway describes a login server's host as 0.9.0 did`() async throws {
+        let rules = ["auth=login/verify", "auth-host=login.test", "intended=true"]
+        let lines = try await sites(
+            rules.flatMap { ["--site", "shop.test/admin " + $0] } + ["--publish", "shop.test=shop"]
+        )
+        try Released.expectKept("methods/site-logins.txt", in: lines)
+    }
+
     /// The lines of both replies of `pingd.sites`, from a gateway with these arguments.
     private func sites(_ arguments: [String]) async throws -> [String] {
         let listener = ["--public-listen", TestPort.address()]

@@ -292,3 +292,12 @@ site:
   example.com/about: {respond: FOLDER/page.html}
   example.org: {redirect: "https://example.com/"}
   "*": {max-body: 1MB}
+---
+public-listen: 127.0.0.1:0
+service: {web: "file:FOLDER"}
+service-fallback: {web: /page.html}
+service-register: {app: "file:/srv/app"}
+publish: {example.com: web, example.com/dav: dav}
+site:
+  example.com/admin: {auth: login/verify, auth-host: login.example.com, intended: true}
+  example.com/dav: {strip-prefix: true, request-header: {X-Script-Name: /dav}}

@@ -126,6 +126,7 @@ service-check-timeout: 2s
 service-check:
 service-connections:
 service-domain:
+service-fallback:
 service-register:
 service-sticky:
 service-tags:
