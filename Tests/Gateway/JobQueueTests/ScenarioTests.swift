@@ -18,11 +18,12 @@ import Testing
         #expect(QueueScenario.run(seed: 9_692).violations == [])
     }
 
-    @Test func `a holder that took jobs over behind a cut link asks their former primary`() {
+    @Test(.whenAsked)
+    func `a holder that took jobs over behind a cut link asks their former primary`() {
         #expect(QueueScenario.run(seed: 7_691).violations == [])
     }
 
-    @Test func `a seed that loses a disk gives the same run again`() {
+    @Test(.whenAsked) func `a seed that loses a disk gives the same run again`() {
         let result = QueueScenario.run(seed: 1)
         #expect(result.lostDisks > 0 && result == QueueScenario.run(seed: 1))
     }

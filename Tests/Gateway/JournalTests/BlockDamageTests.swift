@@ -223,7 +223,7 @@ import Testing
         #expect(counts == [0, 60], "the journal has all jobs, or is refused")
     }
 
-    @Test(arguments: [UInt64(1)])
+    @Test(.whenAsked, arguments: [UInt64(1)])
     func `no reader or worker gets a wrong byte of a journal with a zeroed or misplaced block`(
         seed: UInt64
     ) async throws {

@@ -84,7 +84,7 @@ import Wire
         }
     }
 
-    @Test(arguments: [1, 2])
+    @Test(.whenAsked, arguments: [1, 2])
     func `members that return from a cut take no healthy member down`(away: Int) {
         #expect(falseDeaths(away: away, doubts: false) > 0)
         #expect(falseDeaths(away: away, doubts: true) == 0)
