@@ -202,6 +202,16 @@ def stop_ends_the_starts_that_fail(machine: Machine) -> None:
     expect("the starts to end", lambda: not is_retrying(machine))
 
 
+def stop_during_a_step_before_pingd_lasts(machine: Machine) -> None:
+    change_unit(machine, "ExecStartPre=sleep 600")
+    machine.host.run("systemctl restart --no-block pingd")
+    expect("the step", lambda: shown(machine, "SubState") == "start-pre")
+    machine.host.run("systemctl stop pingd")
+    expect("the starts to end", lambda: not is_retrying(machine))
+    if (state := shown(machine, "ActiveState")) not in ("failed", "inactive"):
+        raise Broken(f"pingd is {state} after its stop")
+
+
 def is_retrying(machine: Machine) -> bool:
     return machine.host.attempt("systemctl is-active pingd-retry").returncode == 0
 
@@ -339,6 +349,7 @@ SCENARIOS = [
     gossip_port_refuses_while_the_process_is_away, stop_refuses_clients,
     wrong_setting_leaves_no_open_port, check_before_the_start_lets_the_node_return,
     step_that_fails_before_pingd_refuses_until_it_is_mended, stop_ends_the_starts_that_fail,
+    stop_during_a_step_before_pingd_lasts,
     removed_listeners_close_at_a_restart,
     reload_closes_and_stores_forwards, change_to_loopback_takes_effect,
     unix_socket_outlasts_a_restart, unix_socket_is_reached_by_the_user_of_the_unit,
