@@ -136,7 +136,7 @@ import Testing
 
     @Test func `a claim to a name ends, also if the clock is set back`() {
         let history = MemberHistory()
-        let claim = MemberEvent.conflict(existing: Member("db"), claimant: Member("db"))
+        let claim = MemberEvent.conflict(existing: Member("db"), claimant: Member("db", port: 1))
         history.hear(.changed(claim, isSelf: false))
         let roster = history.members(in: .of([Member("node1"), Member("db")]))
         let troubles = [-3_600_000, 0, 3_600_000].map { step in

@@ -139,6 +139,15 @@ import Testing
         #expect(try node.ask("POST /messages/discard").status == 400)
     }
 
+    @Test func `a name is no longer claimed once the claimant has another`() throws {
+        let place: [String] = ["--bind", TestPort.address(), "--join", node.address]
+        let namesake = try NodeProcess("one", place)
+        try eventually { try node.ask("GET /status").body.contains("name-claimed") }
+        namesake.program.kill()
+        try NodeProcess("two", place).wait(forMembers: 2)
+        try eventually { try !node.ask("GET /status").body.contains("name-claimed") }
+    }
+
     @Test func `a clone and a restored backup are reported with their messages`() throws {
         try send(2)
         func start(_ name: String, from file: URL) throws -> NodeProcess {

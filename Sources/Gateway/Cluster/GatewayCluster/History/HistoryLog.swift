@@ -50,6 +50,8 @@ package final class HistoryEntry: Sendable, Sized {
     package let at: Int64
     let type: HistoryType
     package let member: String
+    /// The address of the node that has claimed the member's name; the journal does not keep it.
+    package let claimant: String?
     private let content: Content
 
     private enum Content: Sendable {
@@ -59,11 +61,19 @@ package final class HistoryEntry: Sendable, Sized {
         case plain(address: String, incarnation: UInt32)
     }
 
-    init(number: UInt64, at: Int64, type: HistoryType, member: String, json: [UInt8]) {
+    init(
+        number: UInt64,
+        at: Int64,
+        type: HistoryType,
+        member: String,
+        json: [UInt8],
+        claimant: String? = nil
+    ) {
         self.number = number
         self.at = at
         self.type = type
         self.member = member
+        self.claimant = claimant
         content = .json(json)
     }
 
@@ -73,6 +83,7 @@ package final class HistoryEntry: Sendable, Sized {
         self.at = at
         self.type = type
         self.member = member.name
+        claimant = nil
         content = .plain(address: member.address, incarnation: member.incarnation)
     }
 
@@ -208,13 +219,17 @@ struct HistoryChange {
             at: at,
             type: type,
             member: member.name,
-            json: json.bytes
+            json: json.bytes,
+            claimant: claimant
         )
     }
 
+    private var claimant: String? {
+        if case .conflict(_, let claimant) = event { claimant.address } else { nil }
+    }
+
     private var summary: String {
-        var address = event.member.address
-        if case .conflict(_, let claimant) = event { address = claimant.address }
+        let address: String = claimant ?? event.member.address
         let reason = diagnosis.map { ": \($0.reason)" } ?? ""
         return type.summary(of: event.member.name, at: address, reason: reason)
     }

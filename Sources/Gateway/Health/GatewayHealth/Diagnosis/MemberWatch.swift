@@ -42,7 +42,7 @@ struct MemberWatch: Sendable {
     /// The members that this node knows to be in trouble, sorted by name.
     func troubles(in roster: RosterSnapshot, _ members: MemberIndex) -> [MemberTrouble] {
         let observations = history.troubles
-        let claims = self.claims
+        let claims: [String: Int64] = claims(beside: roster.snapshot)
         let marked = links.filter { $0.value.trouble(isAlive: true, at: instant) != nil }
         let names: [String] =
             members.notable.map(\.name) + observations.keys + claims.keys + marked.keys
@@ -72,10 +72,20 @@ struct MemberWatch: Sendable {
     }
 
     /// When the names that two nodes use were claimed last, in milliseconds since 1970.
-    private var claims: [String: Int64] {
+    ///
+    /// A claim is over once the claimant is a member under another name. One from before a restart
+    /// counts only if it is heard again, since this node may be the one that was renamed.
+    private func claims(beside roster: MemberSnapshot) -> [String: Int64] {
         // A claim lies ahead if the time of day was set back.
         let recent = history.conflicts.filter { abs(now - $0.at) <= Self.claimMemory }
-        return Dictionary(recent.map { ($0.member, $0.at) }) { first, _ in first }
+        guard !recent.isEmpty else { return [:] }
+        let living: [String: String] = roster.members.reduce(into: [:]) { names, member in
+            if member.state == .alive { names[member.address] = member.name }
+        }
+        let open: [HistoryEntry] = recent.filter { entry in
+            entry.claimant.map { living[$0] ?? entry.member == entry.member } ?? false
+        }
+        return Dictionary(open.map { ($0.member, $0.at) }) { first, _ in first }
     }
 
     /// Whether the name was given anew after the claim, as to a node that has moved.
