@@ -162,7 +162,7 @@ import Testing
         try clone.wait(forMembers: 2)
         let status = try clone.ask("GET /status").body
         #expect(
-            status.contains("clone runs on a copy of the data directory of one, which is alive")
+            status.contains("clone runs on a data directory that has had the name one, which is")
         )
         #expect(status.contains("may hand out 2 messages of the inbox"))
         #expect(clone.program.errors.wait(for: "former=one") != nil)

@@ -52,10 +52,11 @@ struct TakeoverRules {
             .journalOfOtherMember,
             of: node,
             about: former,
-            "\(node) runs on a copy of the data directory of \(former), which is alive too: both "
-                + "may hand out \(takeover.inboxText), and send \(takeover.outboxText).",
-            advice: "Unless \(former) has another directory now, stop \(node) and start it with an "
-                + "empty one. First let its readers finish what only \(node) has received."
+            "\(node) runs on a data directory that has had the name \(former), which is alive too. "
+                + "If it is a copy, both may hand out \(takeover.inboxText), and send "
+                + "\(takeover.outboxText).",
+            advice: "If it is a copy, let its readers finish what only \(node) has received, and "
+                + "start it with an empty one. Otherwise this warning ends after an hour."
         )
     }
 
