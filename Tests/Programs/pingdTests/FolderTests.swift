@@ -156,6 +156,17 @@ import Testing
         try wait(for: 0, at: node)
     }
 
+    @Test func `a file that visitors get 403 for is a finding, until it may be read`() throws {
+        try write("key", "key", mode: 0o600)
+        try write("www/logo", "logo")
+        link("www/a\u{1B}.css", to: "../key")
+        let node = try serve("www")
+        #expect(try get("/a%1B.css").status == 403)
+        try eventually { try node.ask("GET /status").body.contains("is \(top)/www/a?.css.") }
+        chmod("\(top)/key", 0o644)
+        try eventually { try !node.ask("GET /status").body.contains("file-unreadable") }
+    }
+
     @Test func `a file that shrinks cuts its response, and is closed`() throws {
         let size: Int = 1 << 30
         try write("www/large", "")

@@ -51,6 +51,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case instanceFlapping = "instance-flapping"
     case instanceExpired = "instance-expired"
     case standbyFailing = "standby-failing"
+    case fileUnreadable = "file-unreadable"
     case requestsFailing = "requests-failing"
     case checkRedirected = "check-redirected"
     case newAddressFailing = "new-address-failing"
@@ -217,7 +218,8 @@ extension FindingCode {
             .site
         case .serviceDown, .serviceMissing, .serviceCrashing, .serviceHanging, .instanceFailing,
             .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing,
-            .newAddressFailing, .nameNotResolving, .recordRefused, .serviceUnguarded:
+            .newAddressFailing, .nameNotResolving, .recordRefused, .serviceUnguarded,
+            .fileUnreadable:
             .service
         case .queueWithoutWorker, .queueBehind, .queueFilling, .jobsFailing, .jobsDead,
             .jobsOnOneDisk, .holderAway, .holderSick, .jobsDamaged, .noHolder, .queuePaused,
@@ -275,7 +277,7 @@ extension FindingCode {
         case .serviceMissing, .ruleIneffective: Row(.error)
         case .serviceCrashing, .serviceHanging, .sitesDiffer, .serviceUnguarded: Row(.warning)
         case .checkRedirected, .instanceDrained, .siteInMaintenance, .queuePaused: Row(.note)
-        case .newAddressFailing, .nameNotResolving: Row(.warning)
+        case .newAddressFailing, .nameNotResolving, .fileUnreadable: Row(.warning)
         case .addressesUnused: Row(.note)
         case .recordRefused: Row(.warning)
         case .queueWithoutWorker, .queueBehind, .queueFilling, .jobsFailing, .jobsDead:

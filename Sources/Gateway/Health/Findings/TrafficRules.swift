@@ -58,6 +58,8 @@ package struct TrafficFacts: Sendable {
     package var standbys: [String: String] = [:]
     /// Why the folder or the host name of an own instance fails, by service.
     package var places: [String: String] = [:]
+    /// A file of an own folder that is asked for and may not be read, by service.
+    package var deniedFiles: [String: String] = [:]
 
     package init() {}
 }
@@ -81,10 +83,11 @@ struct TrafficRules {
         let failing: [FindingBody] = node.traffic.failures.sorted { $0.key < $1.key }.map(failing)
         let flaps: [TrafficFacts.Flap] = node.traffic.flaps.filter { $0.member == node.name }
         let standbys = node.traffic.standbys.sorted { $0.key < $1.key }.map(standby)
+        let files = node.traffic.deniedFiles.sorted { $0.key < $1.key }.map(denial)
         let visitors = VisitorRules(node)
         let kinds =
             ExpectationRules(node: node).kinds
-            + [failing, visitors.hanging, visitors.refused, flaps.map(flapping), standbys]
+            + [failing, visitors.hanging, visitors.refused, flaps.map(flapping), standbys, files]
         return kinds.flatMap(first)
     }
 
@@ -183,6 +186,17 @@ struct TrafficRules {
             about: service,
             "The drained instance of \(service) at \(node.name) could not take over. \(reason)",
             advice: "Start or repair it, or remove it from the service."
+        )
+    }
+
+    private func denial(_ service: String, _ file: String) -> FindingBody {
+        FindingBody(
+            .fileUnreadable,
+            of: node.name,
+            about: service,
+            "Visitors of \(service) get 403 for a file that pingd at \(node.name) may not read.",
+            advice: "Let pingd's user read it and the folders above it, or move it elsewhere.",
+            evidence: ["The latest is \(file)."]
         )
     }
 

@@ -41,6 +41,7 @@ extension TrafficFeature {
         }
         facts.traffic.standbys = services.table.failingStandbys
         facts.traffic.places = services.table.failingPlaces
+        facts.traffic.deniedFiles = services.table.deniedFiles
         facts.expectations = expectations
         facts.isBufferHanging = requests.disk.isHanging
     }

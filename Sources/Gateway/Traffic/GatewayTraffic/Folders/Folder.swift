@@ -24,16 +24,22 @@ final class Folder: Sendable {
 
     /// How long loops use a root.
     private static let rootTime: Duration = .milliseconds(500)
+    private static let denialTime: Duration = .seconds(600)
 
     let disk: FolderDisk
     /// The file for pages that the folder lacks.
     let fallback: FolderPath?
     private let recent = Mutex<(root: FolderRoot, end: Instant)?>(nil)
+    /// The latest file for which a client got 403, and when that is forgotten.
+    private let denial = Mutex<(path: FolderPath, end: Instant)?>(nil)
 
     init(at path: String, fallback: FolderPath?, on threads: DiskThreads) {
         disk = FolderDisk(threads: threads, path: path)
         self.fallback = fallback
     }
+
+    /// A file that was asked for lately, and that pingd still may not read.
+    var deniedFile: String? { denial.withLock { $0?.path }.map { "\(disk.path)/\($0.text)" } }
 
     /// Never waits for a disk; `nil` leaves the decision to `find`.
     func findCached(_ path: FolderPath, at now: Instant) -> FoundFile? {
@@ -50,6 +56,9 @@ final class Folder: Sendable {
         }
         keep(root.servesLoops ? (root, end) : nil) { ($0 ?? end) <= end }
         let outcome: Outcome = Self.find(path, in: root)
+        if case .status(.forbidden) = outcome {
+            denial.withLock { $0 = (path, end + Self.denialTime) }
+        }
         guard case .status(.notFound) = outcome, isPage, let fallback else { return outcome }
         let second: Outcome = Self.find(fallback, in: root)
         if case .redirect = second { return outcome }
@@ -63,6 +72,7 @@ final class Folder: Sendable {
         var subject: String = "The folder \(disk.path)"
         do throws(Errno) {
             let root = try FolderRoot(disk)
+            reviewDenial(in: root, at: now)
             switch try FolderSample(of: root) {
             case .usable: break
             // An empty release must not replace a good one. Docker mounts a missing folder so.
@@ -83,6 +93,12 @@ final class Folder: Sendable {
             return .failed(error.isShortage ? .busy : .unreadable, sentence)
         }
         return .passed(byRedirect: false)
+    }
+
+    private func reviewDenial(in root: FolderRoot, at now: Instant) {
+        guard let (path, end) = denial.withLock({ $0 }) else { return }
+        if now < end, case .status(.forbidden) = Self.find(path, in: root) { return }
+        denial.withLock { if $0?.end == end { $0 = nil } }
     }
 
     /// Replaces the root if its end meets the condition; the former one closes outside the lock.

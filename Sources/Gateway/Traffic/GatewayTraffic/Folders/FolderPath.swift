@@ -17,6 +17,7 @@ struct FolderPath: Equatable, Sendable {
     static let limitBytes: Int = 2_048
     static let slash = UInt8(ascii: "/")
     private static let dot = UInt8(ascii: ".")
+    private static let unknown = UInt8(ascii: "?")
     private static let index = [UInt8]("index.html".utf8)
     private static let wellKnown = [UInt8](".well-known".utf8)
 
@@ -59,6 +60,12 @@ struct FolderPath: Equatable, Sendable {
         guard bytes[nameStart] == Self.dot else { return }
         guard bytes[nameStart...].elementsEqual(Self.wellKnown) else { throw .absent }
         isWellKnown = true
+    }
+
+    /// The beginning of the path for a message; any visitor may have chosen it.
+    var text: String {
+        let shown: [UInt8] = bytes.prefix(200).map { (32..<127).contains($0) ? $0 : Self.unknown }
+        return String(decoding: shown, as: UTF8.self)
     }
 
     /// What follows the last dot of the last name; `nil` without a dot.

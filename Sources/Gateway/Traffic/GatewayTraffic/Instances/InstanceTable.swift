@@ -125,6 +125,18 @@ struct InstanceTable: Sendable {
         return sentences
     }
 
+    /// A file of a healthy folder that clients ask for in vain, by service.
+    var deniedFiles: [String: String] {
+        var files: [String: String] = [:]
+        for instance in all where instance.state == .healthy {
+            guard let file = instance.serving.applications.first?.backend.folder?.deniedFile else {
+                continue
+            }
+            files[instance.name.service.text] = file
+        }
+        return files
+    }
+
     /// The ids of expired instances by service, and of failing ones in the last third of the ttl.
     ///
     /// The doctor reads this before it reads the instances. Without the overlap, an expiry between
