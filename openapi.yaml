@@ -2,7 +2,7 @@
 openapi: 3.1.0
 info:
   title: pingd
-  version: 0.9.0-dev
+  version: 0.9.0
   summary: An HTTP API to a gossip cluster, served by one of its members.
   description: |
     `pingd` is a full member of a cluster that uses HashiCorp's memberlist protocol. This API shows
