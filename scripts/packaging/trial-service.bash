@@ -230,6 +230,8 @@ status_is '1 of 1 members alive' || fail "its status is $(property StatusText)"
 systemctl stop pingd
 [[ $(property Result) == success ]] || fail "an observer ends with $(property Result)"
 kill "$db"
+# The next node needs its ports.
+wait "$db"
 cp /srv/member.yaml $settings
 say "observes a cluster, is reloaded, and answers the watchdog"
 
