@@ -35,7 +35,7 @@ PROGRAMS = ("Package.swift", "Sources", "openapi.yaml", "scripts/parts/build.bas
 TESTS = (*PROGRAMS, "Tests", ":(exclude)Tests/Campaigns", "scripts/test", "scripts/parts/testing")
 SANITIZED = (*TESTS, "scripts/parts/sanitizers")
 PACKAGES = (*PROGRAMS, "scripts/packaging", ":(exclude)scripts/packaging/release.py")
-CAMPAIGNS = (*PROGRAMS, "Tests/Campaigns", "scripts/packaging/pingd.*", "scripts/packaging/debian",
+CAMPAIGNS = (*PROGRAMS, "Tests/Campaigns", "scripts/packaging/pingd*", "scripts/packaging/debian",
              "docs/guide*", "docs/recipes/celery.md")
 
 
