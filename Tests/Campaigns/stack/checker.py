@@ -242,27 +242,29 @@ def unexcused_failures(seen: Observations) -> Iterator[str]:
             yield f"a job failed at {host} at {time:.2f}: {line}"
 
 
-def failure_times(seen: Observations) -> list[float]:
+def failed_requests(seen: Observations) -> list[Request]:
     """Leaves out the symptoms of troubles: `lies` judges those, with their own time to notice."""
     troubles = [one for one in seen.outages if one.symptom]
-    return [request.end for request in seen.requests if request.end and not request.is_good
+    return [request for request in seen.requests if request.end and not request.is_good
             and not any(one.excuses(request) for one in troubles)]
 
 
 def false_verdicts(seen: Observations) -> Iterator[str]:
-    failures = failure_times(seen)
-    failures += [time for _, time, _ in seen.failed_jobs]
+    failures = [(request.begin, request.end) for request in failed_requests(seen)]
+    failures += [(time, time) for _, time, _ in seen.failed_jobs]
     starts = sorted(outage.begin for outage in seen.outages)
     span = EXAMINATION_SECONDS
     for one in seen.examinations:
         if not one.is_well:
             continue
         said = f"the doctor at {one.host} was well from {one.begin:.2f} to {one.end:.2f}"
-        periods = [(one.begin - 2 * span, one.begin - span), (one.begin - span, one.begin),
-                   (one.end, one.end + span)]
+        periods = [[end for _, end in failures if first < end < first + span]
+                   for first in (one.begin - 2 * span, one.begin - span)]
+        # Only a new request shows that the fault goes on. One that went to a host without power
+        # fails when TCP repeats it, which may be seconds after that host is back.
+        periods.append([end for begin, end in failures if one.end < begin < one.end + span])
         # The failures of two faults in a row do not make one that lasts.
-        faults = [{bisect(starts, time) for time in failures if begin < time < end}
-                  for begin, end in periods]
+        faults = [{bisect(starts, time) for time in ends} for ends in periods]
         if set.intersection(*faults):
             yield f"{said}, while requests failed"
         elif any(out.noticed < one.begin and one.end < out.repair
@@ -272,7 +274,7 @@ def false_verdicts(seen: Observations) -> Iterator[str]:
 
 def failing_periods(seen: Observations) -> list[tuple[float, float]]:
     periods: list[tuple[float, float]] = []
-    for time in sorted(failure_times(seen)):
+    for time in sorted(request.end for request in failed_requests(seen)):
         is_same = periods and time - periods[-1][1] <= FAILURE_GAP_SECONDS
         periods.append((periods.pop()[0] if is_same else time, time))
     return periods

@@ -58,6 +58,10 @@ class CheckerTests(unittest.TestCase):
         self.assertTrue(any(false_verdicts(Observations(failures, well))))
         self.assertTrue(any(false_verdicts(Observations([], well, [OUTAGE]))))
         self.assertFalse(any(false_verdicts(Observations(failures[:2], well))))
+        for begin, end, is_wrong in [(116, 122, False), (122, 135, True)]:
+            late = Request("web1", "", begin, end)
+            seen = Observations([*failures[:2], late], well)
+            self.assertEqual(any(false_verdicts(seen)), is_wrong, begin)
         for begin, is_wrong in [(114, True), (121.5, False), (123, True)]:
             seen = Observations(failures, well, [Outage("back1", Harm.DATABASE, begin)])
             self.assertEqual(any(false_verdicts(seen)), is_wrong, begin)
