@@ -25,6 +25,8 @@ example() {
     local line status=0
     read -r line
     line=${line//1f0c9a5e3b7d42a80000000001c4e1d2/$job}
+    # The tests run as root, and must not change the machine's /etc/hosts.
+    line=${line// \/etc\// ./}
     # A context would lead the later examples to another node.
     PINGCTL_URL=http://127.0.0.1:8946 timeout --signal KILL 0.7 bash -c "$line" \
         < /dev/null &> output || status=$?
