@@ -22,11 +22,14 @@ import Testing
         }.url
     }
 
-    private func traffic(at node: Station, requests: Int) throws -> TrafficBody {
+    /// A request is counted for its service first, and a moment later for its instance.
+    private func traffic(at node: Station, requests: Int, ofInstance: Bool = false) throws
+        -> TrafficBody
+    {
         var body: TrafficBody?
         try eventually("\(requests) requests") {
             body = try? node.served.ask("GET /traffic").decoded()
-            return body?.services.first?.requests == requests
+            return (ofInstance ? body?.instances : body?.services)?.first?.requests == requests
         }
         return try #require(body)
     }
@@ -43,7 +46,7 @@ import Testing
             for _ in 0..<3 { _ = try front.served.ask("GET /services/api/proxy/") }
             fronts.append(front)
         }
-        let sum = try traffic(at: back, requests: 6)
+        let sum = try traffic(at: back, requests: 6, ofInstance: true)
         #expect(sum.gateways == ["one", "two"] && sum.notKnown == [])
         #expect(sum.instances.map(\.errors) == [6] && sum.instances.first?.p99Ms != nil)
         let summary = "Requests from one to the service api fail at back."
@@ -132,7 +135,8 @@ import Testing
         try node.offer(at: application.url)
         try node.sees(healths: "healthy")
         let stream = try node.served.open("GET /services/api/proxy/")
-        #expect(try traffic(at: node, requests: 1).instances.first?.p99Ms != nil)
+        let counted = try traffic(at: node, requests: 1, ofInstance: true)
+        #expect(counted.instances.first?.p99Ms != nil)
         withExtendedLifetime(stream) {}
     }
 
