@@ -91,7 +91,11 @@ import Testing
     @Test(arguments: promptCommands)
     func `a server that says nothing is exit code 75`(command: [String]) throws {
         let server = try CannedServer(.silence)
-        let outcome = try run(command, ["--url", server.url, "--timeout", "100ms"])
+        var outcome = try run(command, ["--url", server.url, "--timeout", "100ms"])
+        // On a slow machine that time can end before the connection is made, which is another case.
+        for time in ["1s", "20s"] where outcome.errors.contains("\(server.url): timed out") {
+            outcome = try run(command, ["--url", server.url, "--timeout", time])
+        }
         #expect(outcome.status == 75)
         #expect(outcome.errors.contains("did not respond in time; to wait longer"))
     }
