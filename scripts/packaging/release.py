@@ -233,7 +233,7 @@ def main() -> None:
         return
     if os.geteuid() != 0:
         refuse("only root can try the packages; use sudo", 77)
-    if subprocess.call(["scripts/setup", "--test", "--packaging"]) != 0:
+    if subprocess.call(["scripts/setup", "--test", "--bench", "--packaging"]) != 0:
         refuse("the packages that the steps need cannot be installed")
     release.work.mkdir(parents=True, exist_ok=True)
     if not release.output.exists():
