@@ -64,14 +64,15 @@ extension RealPrograms {
                 // The teller, the witness, and the readers.
                 #expect(try teller.figure("http-connections") >= readers.count + 2)
                 let text = String(repeating: "x", count: 15_000)
-                let deadline = ContinuousClock.now + .seconds(60)
-                // Their systems take some first.
-                while try teller.figure("http-connections") > 2 {
-                    try #require(ContinuousClock.now < deadline, "some are not ended")
-                    for _ in 0..<50 { try teller.tell(text) }
+                // 14 MB of events: more than Linux takes for a socket, and less than the log holds.
+                // A reader that has fallen out of the log may be ended by a gap instead.
+                for _ in 0..<400 { try teller.tell(text) }
+                try eventually("the readers to be ended") {
+                    try teller.figure("http-connections") <= 2
                 }
                 withExtendedLifetime(readers) {}
             }
+            #expect(counters["events-forgotten"] == 0)
             #expect(counters["http-write-stalls"] == 100)
         }
     }
