@@ -24,7 +24,7 @@ import Testing
         ]
         var seen = 0
         for file in SourceTree.sources + SourceTree.tests + SourceTree.scripts {
-            for (index, line) in file.lines.enumerated() where line.contains("§") {
+            for (index, line) in file.lines.enumerated() where line.has("§") {
                 for citation in Self.citations(in: line) {
                     seen += 1
                     let exists = sections[citation.page]?.contains(citation.section) == true

@@ -116,9 +116,9 @@ import Testing
     @Test func `the parsers and writers of HTTP have no unsafe code`() {
         let files = SourceTree.sources.filter { $0.target == "HTTP1" }
         #expect(files.count > 20)
+        let ways = ["unsafe", "Unsafe", "withUTF8", "utf8Start", "unchecked:"]
         for file in files {
-            let found = file.lines.filter { $0.contains(/[uU]nsafe|withUTF8|utf8Start|unchecked:/) }
-            #expect(found == [], "\(file.path) must use Bytes.swift")
+            #expect(file.words(among: ways) == [], "\(file.path) must use Bytes.swift")
         }
     }
 
@@ -146,8 +146,7 @@ import Testing
         for file in SourceTree.sources where file.target != "Memberlist" {
             // Inlinable code can only use what is imported as public.
             for (index, code) in file.code.enumerated() where code != "public import DequeModule" {
-                let isOpen = code.contains("open class") || code.contains("open func")
-                if isOpen || code.split(separator: " ").contains("public") {
+                if code.has("open class") || code.has("open func") || " \(code) ".has(" public ") {
                     Issue.record("\(file.path):\(index + 1) is public: \(code)")
                 }
             }

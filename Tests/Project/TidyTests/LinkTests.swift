@@ -24,6 +24,7 @@ import Testing
 
     @Test func `every link leads to a file, and to a heading of it`() {
         var seen = 0
+        var anchors: [String: Set<String>] = [:]
         for link in Self.pages.flatMap(Self.links) where !link.path.isEmpty {
             seen += 1
             let place = "\(link.from):\(link.line)"
@@ -32,8 +33,9 @@ import Testing
                 continue
             }
             guard let anchor = link.anchor, let page = SourceTree.file(link.path) else { continue }
+            if anchors[page.path] == nil { anchors[page.path] = Self.anchors(of: page) }
             #expect(
-                Self.anchors(of: page).contains(anchor),
+                anchors[page.path]?.contains(anchor) == true,
                 "\(place): \(link.path) has no heading #\(anchor)"
             )
         }
@@ -69,7 +71,7 @@ import Testing
         let folder = page.path.split(separator: "/").dropLast()
         for (index, line) in page.lines.enumerated() {
             if line.drop(while: { $0 == " " }).hasPrefix("```") { isCode.toggle() }
-            guard !isCode else { continue }
+            guard !isCode, line.has("](") else { continue }
             let words = line.replacing(#/`[^`]*`/#, with: "code")
             for match in words.matches(of: #/\]\(([^)\s]+)\)/#) {
                 let parts = match.1.split(

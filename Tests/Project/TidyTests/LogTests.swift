@@ -38,6 +38,7 @@ import Testing
     /// What a file logs above info: literal words, given at the call or to the method
     /// `logFailure(_:_:_:_:)`, which logs a notice.
     private static func lines(of file: SourceFile) -> [(words: String, level: String)] {
+        guard !file.words(among: ["ogger.", "logFailure("]).isEmpty else { return [] }
         let text = file.lines.joined(separator: "\n")
         var found: [(String, String)] = []
         for match in text.matches(

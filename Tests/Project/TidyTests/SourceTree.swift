@@ -30,8 +30,10 @@ enum SourceTree {
         file.path.hasPrefix("scripts/") && file.lines.first?.hasPrefix("#!") == true
     }
 
+    private static let byPath = Dictionary(uniqueKeysWithValues: files.map { ($0.path, $0) })
+
     /// The file at that path from the root, if there is one.
-    static func file(_ path: String) -> SourceFile? { files.first { $0.path == path } }
+    static func file(_ path: String) -> SourceFile? { byPath[path] }
 
     private static func collect(_ folder: URL, _ prefix: String, into found: inout [SourceFile]) {
         for name in contents(of: folder) where name != "__pycache__" {
@@ -101,7 +103,7 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
 
     /// The modules that a Swift file imports.
     var imports: [String] {
-        lines.compactMap { line in
+        lines.filter { $0.has("import") }.compactMap { line in
             let words = line.split(separator: " ")
             guard let keyword = words.firstIndex(of: "import"),
                 words[..<keyword].allSatisfy({ Self.importModifiers.contains($0) })
@@ -119,4 +121,9 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
     private static let importKinds: Set<Substring> = [
         "struct", "class", "enum", "protocol", "func", "var", "let", "typealias", "actor",
     ]
+}
+
+extension StringProtocol {
+    /// Compares bytes: without optimisation, `contains` takes seconds for the project's lines.
+    func has(_ text: String) -> Bool { withCString { strstr($0, text) != nil } }
 }

@@ -12,9 +12,6 @@ struct SwiftScanner {
         case literal(hashes: Int, isLong: Bool)
     }
 
-    /// What a comment or a literal begins with.
-    private static let marks = Array("/\"".utf8)
-
     private var place = Place.code
 
     /// The lines of a file, with spaces where comments and literals were.
@@ -24,15 +21,18 @@ struct SwiftScanner {
     }
 
     private mutating func strip(_ text: Substring) -> String {
-        if place == .code, !text.utf8.contains(where: { Self.marks.contains($0) }) {
-            return String(text)
-        }
+        if place == .code, !text.has("/"), !text.has("\"") { return String(text) }
         let line = Array(text.utf8)
         var kept: [UInt8] = []
         var index = 0
         if case .literal(_, isLong: false) = place { place = .code }
         while index < line.count {
             switch place {
+            case .code where !isMark(line[index]):
+                kept.append(line[index])
+                index += 1
+            case .literal where !isMark(line[index]):
+                index += 1
             case .code:
                 if starts(line, index, "//") { return String(decoding: kept, as: UTF8.self) }
                 index += enter(line, index, &kept)
@@ -51,6 +51,12 @@ struct SwiftScanner {
             }
         }
         return String(decoding: kept, as: UTF8.self)
+    }
+
+    /// Whether a comment, a literal, its end or an escape can begin with this byte.
+    private func isMark(_ byte: UInt8) -> Bool {
+        byte == UInt8(ascii: "/") || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "#")
+            || byte == UInt8(ascii: "\\")
     }
 
     /// In code: opens a comment or a literal, or keeps one character.
@@ -113,6 +119,7 @@ struct Function {
     }
 
     private static func declaredName(_ line: String) -> String? {
+        guard line.has("func") || line.has("init") else { return nil }
         let words = line.split(separator: " ")
         if let keyword = words.firstIndex(of: "func"), keyword + 1 < words.count {
             return String(words[keyword + 1].prefix { $0 != "(" && $0 != "<" })

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Glibc
 import TestSupport
 import Testing
 
@@ -38,7 +37,7 @@ import Testing
         let repetition = /(?:let|var) \w+: (\w+)(?:<[^=]*>)? = \1[(<]/
         // The library's own declarations and examples spell their types out for its users.
         for file in SourceTree.sources where !file.path.contains("/Examples/") {
-            for line in file.lines where line.contains(" = ") && !line.contains("public ") {
+            for line in file.lines where line.has(": ") && line.has(" = ") && !line.has("public ") {
                 #expect(!line.contains(repetition), "\(file.path): \(line)")
             }
         }
@@ -86,7 +85,7 @@ import Testing
 
     @Test func `sources force no optional`() {
         for file in SourceTree.sources {
-            for (index, code) in file.code.enumerated() where forces(code) {
+            for (index, code) in file.code.enumerated() where code.has("!") && forces(code) {
                 Issue.record("\(file.path):\(index + 1) forces: \(code)")
             }
         }
@@ -156,8 +155,7 @@ private struct Phrases {
     func occur(in text: some StringProtocol) -> Bool {
         let lowered = text.lowercased()
         return phrases.contains { phrase in
-            strstr(lowered, phrase) != nil
-                && (try? Regex("\\b\(phrase)\\b")).map(lowered.contains) == true
+            lowered.has(phrase) && (try? Regex("\\b\(phrase)\\b")).map(lowered.contains) == true
         }
     }
 }
