@@ -11,6 +11,10 @@ import Testing
     private static let records =
         FileManager.default.subpaths(atPath: Released.folder.path)?
         .filter { $0.hasPrefix("openapi") } ?? []
+    private static let present = Result {
+        let file = Released.root.appending(path: "openapi.yaml")
+        return APIPromises(try YAMLTree.read(Data(contentsOf: file))).lines
+    }
 
     @Test func `the descriptions of the releases are found`() {
         #expect(Self.records.count >= 6)
@@ -21,10 +25,8 @@ import Testing
         record: String
     ) throws {
         let released = APIPromises(try YAMLTree.read(Released.data(record))).lines
-        let file = Released.root.appending(path: "openapi.yaml")
-        let present = APIPromises(try YAMLTree.read(Data(contentsOf: file))).lines
         #expect(released.count > 1_000)
-        for line in released.subtracting(present).sorted() {
+        for line in try released.subtracting(Self.present.get()).sorted() {
             Issue.record("openapi.yaml says no longer: \(line)")
         }
     }
