@@ -23,7 +23,13 @@ struct Exposition {
         var labels: Set<String> { Set(samples.flatMap(\.labels.keys)).subtracting(["le"]) }
     }
 
+    private struct Series: Hashable {
+        let name: String
+        let labels: [String: String]
+    }
+
     private(set) var families: [Family] = []
+    private var series: Set<Series> = []
 
     /// Every family must have its help, then its type, then its values, and come once.
     init(_ text: String) throws {
@@ -75,10 +81,9 @@ struct Exposition {
         guard endings.contains(where: { family.name + $0 == sample.name }) else {
             throw Malformed(line: line, why: "not of \(family.name)")
         }
-        guard
-            !family.samples.contains(where: { $0.name == sample.name && $0.labels == sample.labels }
-            )
-        else { throw Malformed(line: line, why: "a series twice") }
+        guard series.insert(Series(name: sample.name, labels: sample.labels)).inserted else {
+            throw Malformed(line: line, why: "a series twice")
+        }
         families[families.count - 1].samples.append(sample)
     }
 
