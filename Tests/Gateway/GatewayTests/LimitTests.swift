@@ -129,10 +129,8 @@ import Testing
             let request = "GET /openapi.yaml HTTP/1.1\r\nHost: localhost\r\n\r\n"
             // Their answers are far more than the system takes for a peer that does not read.
             try connection.send(Array(String(repeating: request, count: 1_000).utf8))
-            var counted: [String: UInt64] = [:]
-            for _ in 0..<1_000 where counted["http-write-stalls", default: 0] == 0 {
-                counted = try counters(served)
-            }
+            try eventually { try counters(served)["http-write-stalls", default: 0] > 0 }
+            let counted = try counters(served)
             #expect(counted["http-write-stalls"] == 1)
             #expect(counted["http-pipelines-held"]! >= 1)
             withExtendedLifetime(connection) {}
