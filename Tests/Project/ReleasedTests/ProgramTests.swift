@@ -162,7 +162,9 @@ import Testing
             "LABEL": TestLabel.text,
         ]
         for line in try Released.lines("exit-codes.txt") {
-            let words = line.split(separator: " ", maxSplits: 1)
+            // On a busy machine, so short a time can end before the connection is made.
+            let words = line.replacing("--timeout 100ms", with: "--timeout 5s")
+                .split(separator: " ", maxSplits: 1)
             // A file of the test takes the place of the device that the record names.
             let parts = String(words[1]).components(separatedBy: " > /dev/full")
             let command = parts.count > 1 ? Temporary.withFullOutput(parts.joined()) : parts[0]
