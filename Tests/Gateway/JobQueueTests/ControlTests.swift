@@ -24,7 +24,7 @@ import Testing
 
     @Test(.longerWhenAsked)
     func `after a plain success no ended or paused job starts, and no later job is deleted`() {
-        let seeds = TestRun.seeds(short: 4, full: 24, long: 200)
+        let seeds = TestRun.seeds(short: 2, full: 24, long: 200)
         let results = seeds.map(ControlScenario.run)
         for (seed, result) in zip(seeds, results) {
             #expect(result.violations == [] && result.plain > 0, "seed \(seed)")

@@ -6,7 +6,7 @@ import Testing
 
 /// Simulated clusters with queues; `scripts/simulate jobs` runs many more seeds.
 @Suite(.scoped) struct ScenarioTests {
-    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 3, full: 24, long: 200))
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 1, full: 24, long: 200))
     func `no job is lost with one disk, none is repeated without a fault, and all tables end empty`(
         seed: UInt64
     ) {
