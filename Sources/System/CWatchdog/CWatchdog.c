@@ -125,6 +125,8 @@ pid_t cwatchdog_spawn(char *const arguments[], char *const environment[], const 
         _exit(127);
     }
     if (child < 0) error = errno;
+    // Where vfork(2) is a fork, as under ThreadSanitizer, the child may not have made its group.
+    if (child > 0) setpgid(child, child);
     if (child > 0 && error != 0) {
         tell(-child);
         waitpid(child, NULL, 0);
