@@ -89,8 +89,8 @@ extension Participant {
 
     /// How often each message is sent (protocol §12.1).
     package var transmitLimit: Int {
-        // One round reaches all members of a smaller cluster.
-        let needsMore = table.count - 1 > settings.gossipNodes
+        // One round reaches all members of a smaller cluster, even if a probe has taken a copy.
+        let needsMore = table.count - 1 > min(settings.gossipNodes, settings.retransmitMult - 1)
         return RetransmitLimit.of(
             members: table.count,
             multiplier: settings.retransmitMult,

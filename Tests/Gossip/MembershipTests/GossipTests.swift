@@ -40,6 +40,17 @@ import Wire
         }
     }
 
+    @Test(arguments: [(1, 2), (2, 6), (3, 6)])
+    func `a Serf cluster with the local profile has more copies of news than peers`(
+        peers: Int,
+        times: Int
+    ) {
+        var settings = chatty
+        settings.retransmitMult = MembershipSettings.local.retransmitMult
+        settings.leastRetransmitDigits = 3
+        #expect(timesNewsIsSent(settings, peers: peers) == times)
+    }
+
     private func timesNewsIsSent(_ settings: MembershipSettings, peers: Int) -> Int {
         var participant = Participant.fixture(settings)
         for number in 0..<peers {

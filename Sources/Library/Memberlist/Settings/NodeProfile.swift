@@ -56,8 +56,8 @@ extension NodeSettings {
         /// How often each change is sent, times the logarithm of the cluster's size
         /// (RetransmitMult): 4, local 2; at least 1.
         ///
-        /// A Serf cluster of 5 to 99 members counts as one of 100, so that no member misses a
-        /// change.
+        /// A Serf cluster of up to 99 members counts as one of 100, so that no member misses a
+        /// change, unless one round of gossip reaches them all.
         public var retransmitMult: Int
         /// How long a dead member keeps its name from a node at another address.
         ///
