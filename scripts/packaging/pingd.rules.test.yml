@@ -202,6 +202,26 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="PingdReloadFailed"}', value: 11 }]
 
+  - name: a start with a wrong clock holds an alert as long as any other start
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pingd",instance="a"}', values: 1x20 }
+      - { series: 'process_start_time_seconds{job="pingd",instance="a"}', values: 700000x7 -700000x12 }
+      - series: 'pingd_trouble{job="pingd",instance="a",code="unreachable",severity="error",member="c",state="dead"}'
+        values: 1x4 stale
+      - series: 'pingd_trouble{job="pingd",instance="a",code="unreachable",severity="error",member="d",state="dead"}'
+        values: 1x7 stale _ 1x2 stale
+    promql_expr_test:
+      - expr: count by (member) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{ labels: '{member="c"}', value: 1 }, { labels: '{member="d"}', value: 1 }]
+      - expr: count by (member) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{ labels: '{member="d"}', value: 1 }]
+      - expr: count by (member) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: [{ labels: '{member="d"}', value: 1 }]
+
   - name: the failing requests of a service that is down have no alert of their own
     interval: 1m
     input_series:

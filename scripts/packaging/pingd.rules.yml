@@ -41,6 +41,7 @@ groups:
       # 1. as a warning, when the trouble becomes an error;
       # 2. if it fires, for 5 min after the trouble has last had its severity;
       # 3. if it fires, for 3 min while a node that may report the trouble has just gone or started.
+      #    A start shows as a new start time, since the node's clock may be wrong.
       - record: job:pingd_trouble
         expr: >-
           job:pingd_trouble:cause
@@ -49,7 +50,8 @@ groups:
             job:pingd_trouble:seen and last_over_time(job:pingd_trouble:seen[5m]))
           or (job:pingd_trouble:firing and ignoring (severity) last_over_time(job:pingd_trouble:seen[3m])
             and on (job) ((max_over_time(up[2m]) == 1 unless up == 1)
-              or time() - process_start_time_seconds < 70))
+              or (process_start_time_seconds
+                unless process_start_time_seconds == process_start_time_seconds offset 70s)))
 
       # The part of that which a node has found about itself, or an observer has found, with the
       # labels of its target.
