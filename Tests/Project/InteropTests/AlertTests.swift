@@ -19,10 +19,7 @@ private struct Scrape {
             let own = #"job="pingd",instance="\#(node.name)""#
             values["up{\(own)}"] = "1"
             for line in try node.ask("GET /metrics").body.split(separator: "\n")
-            where !line.hasPrefix("#") && !line.contains("_bucket{")
-                // On promtool's clock, which begins in 1970, each node would just have started.
-                && !line.hasPrefix("process_start_time_seconds")
-            {
+            where !line.hasPrefix("#") && !line.contains("_bucket{") {
                 let space = try #require(line.lastIndex(of: " "))
                 let parts = line[..<space].split(separator: "{", maxSplits: 1)
                 let labels = parts.count == 2 ? ",\(parts[1])" : "}"
