@@ -40,24 +40,27 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("BoundedCollections", deque),
         module("JSONText", "TextForms"),
         module("Counting"),
-        module("PrometheusText", "Counting"),
+        module("PrometheusText", "Counting", "TextForms"),
     ],
     "System": [
         module("CLinux"),
         module("CFiles"),
         module("CWatchdog"),
-        // Needs only the headers of libssl-dev: the system's OpenSSL is loaded when it is first used.
-        module("COpenSSL"),
+        .target(
+            name: "COpenSSL",
+            linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]
+        ),
         // SQLite's Swift wrappers come with all of Foundation, which would triple the program's size.
         system("CSQLite", "sqlite3", apt: "libsqlite3-dev"),
         system("CCurl", "libcurl", apt: "libcurl4-openssl-dev"),
         system("CYAML", "yaml-0.1", apt: "libyaml-dev"),
         system("CNGHTTP2", "libnghttp2", apt: "libnghttp2-dev"),
-        system("CZlib", "zlib", apt: "zlib1g-dev"),
+        system("CISAL", "libisal", apt: "libisal-dev"),
         system("CCrypt", "libcrypt", apt: "libcrypt-dev"),
-        module("Reactor", "CLinux", "Determinism", heap),
+        module("Reactor", "CLinux", "Determinism", deque, heap),
         module("YAMLText", "CYAML"),
         module("Terminal", "CLinux", "TextForms", "JSONText"),
+        module("CommandOptions", "TextForms", argumentParser),
     ],
     "HTTP": [
         module("HTTP1", "Determinism", "TextForms"),
@@ -77,24 +80,19 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("HTTPClient", "HTTP1", "Reactor", "TLS", "Determinism", "TextForms", deque),
     ],
     "Gossip": [
-        module("Wire"),
+        module("Wire", "TextForms"),
         module("WireSecurity", "COpenSSL", "Wire", "TextForms"),
         module("Membership", "Wire", "Determinism", "TextForms"),
         module("LinkDiagnosis", "Determinism"),
         module("Serf", "Wire", "JSONText", "Determinism"),
         module("Messaging", "JSONText", "Serf", "Wire", "Determinism", "TextForms", deque),
-        .target(
-            name: "Simulation",
-            dependencies: [
-                "Membership", "Serf", "Wire", "Determinism", "TextForms", "LinkDiagnosis", heap,
-            ]
-        ),
         module("MemberAddresses", "Wire", "Reactor"),
         .target(
             name: "Inspection",
             dependencies: [
                 "Wire", "WireSecurity", "Serf", "Reactor", "TLS", "GatewayAPI", "Determinism",
                 "TextForms", "MemberAddresses", "Findings", "JSONText", "ServiceRouting",
+                "MemberTraits",
             ]
         ),
     ],
@@ -114,10 +112,11 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
     ],
     "Gateway/Shared": [
         module("GatewayAPI", "JSONText", "TextForms"),
+        module("MemberTraits", "GatewayAPI", "Messaging", "TextForms"),
         .target(
             name: "Journal",
             dependencies: [
-                "CLinux", "CSQLite", "JobQueue", "Reactor", "Counting", "Determinism", "TextForms",
+                "CLinux", "CSQLite", "Reactor", "Counting", "Determinism", "TextForms",
                 "OutboxProtocol", "Wire", deque,
             ]
         ),
@@ -125,7 +124,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             name: "GatewayRequests",
             dependencies: [
                 "Determinism", "GatewayAPI", "HTTP1", "HTTPServer", "JSONText", "Journal",
-                "Memberlist", "Messaging", "Reactor", "TLS", "TextForms", "Findings", logging,
+                "Memberlist", "Messaging", "Reactor", "TLS", "TextForms", logging,
             ]
         ),
     ],
@@ -136,14 +135,13 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayRequests", "BoundedCollections", "Counting", "Determinism", "GatewayAPI",
                 "HTTP1", "HTTPServer", "JSONText", "Journal", "LinkDiagnosis", "Memberlist",
                 "Messaging", "PrometheusText", "Reactor", "Serf", "ServiceRouting", "TextForms",
-                "Wire", "Findings", deque, logging,
+                "Wire", "MemberTraits", deque, logging,
             ]
         )
     ],
     "Gateway/Messages": [
         module("MessageBuffers", "BoundedCollections", "Determinism", "Messaging", deque),
         module("OutboxProtocol", "Determinism", deque, heap),
-        module("OutboxSimulation", "OutboxProtocol", "Simulation", "Determinism"),
         .target(
             name: "GatewayMessages",
             dependencies: [
@@ -155,15 +153,16 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         ),
     ],
     "Gateway/Jobs": [
-        module("JobQueue", "Determinism", "TextForms", "Wire"),
-        module("JobSimulation", "JobQueue", "Simulation", "Determinism"),
+        module("JobQueue", "Determinism", "GatewayAPI", "TextForms", "Wire"),
+        module("JobStorage", "JobQueue", "Journal", "Determinism", "TextForms", deque),
         module("SQS", "JobQueue", "GatewayAPI", "HTTP1", "JSONText", "TextForms"),
         .target(
             name: "GatewayJobs",
             dependencies: [
-                "GatewayCluster", "GatewayRequests", "Findings", "Determinism", "GatewayAPI",
-                "HTTP1", "HTTPServer", "JSONText", "JobQueue", "Journal", "Memberlist", "Reactor",
-                "Messaging", "TextForms", "Wire", "WireSecurity", deque, logging,
+                "GatewayCluster", "GatewayRequests", "MemberTraits", "Determinism", "GatewayAPI",
+                "HTTP1", "HTTPServer", "JSONText", "JobQueue", "JobStorage", "Journal",
+                "Memberlist", "Reactor", "Messaging", "TextForms", "Wire", "WireSecurity", deque,
+                logging,
             ]
         ),
         .target(
@@ -179,26 +178,42 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
         module("ACME", "GatewayAPI", "JSONText", "TextForms"),
         module("DNS", "TextForms"),
         .target(
+            name: "GatewayACME",
+            dependencies: [
+                "ACME", "GatewayCluster", "GatewayRequests", "Findings", "HTTPClient", "Terminal",
+                "WireSecurity", "Counting", "Determinism", "GatewayAPI", "HTTP1", "HTTPServer",
+                "JSONText", "MemberTraits", "Memberlist", "Reactor", "TLS", "TextForms", "Wire",
+                logging,
+            ]
+        ),
+        .target(
+            name: "GatewayDNS",
+            dependencies: [
+                "DNS", "GatewayCluster", "Counting", "Determinism", "Memberlist", "Reactor",
+                "ServiceRouting",
+            ]
+        ),
+        .target(
             name: "GatewayTraffic",
             dependencies: [
-                "GatewayCluster", "GatewayRequests", "Counting", "DNS", "Determinism", "GatewayAPI",
-                "HTTP1", "HTTPClient", "HTTPServer", "Memberlist", "Messaging", "Reactor",
-                "ServiceRouting", "TLS", "TextForms", "Journal", "MemberAddresses", "Wire",
-                "JSONText", "ACME", "Findings", "Terminal", "WireSecurity", "CZlib", "CCrypt",
-                "CFiles", deque, logging,
+                "GatewayACME", "GatewayCluster", "GatewayRequests", "Counting", "Determinism",
+                "GatewayAPI", "HTTP1", "HTTPClient", "HTTPServer", "Memberlist", "Messaging",
+                "Reactor", "ServiceRouting", "TLS", "TextForms", "Journal", "MemberAddresses",
+                "Wire", "ACME", "Findings", "CISAL", "CCrypt", "CFiles", "MemberTraits", deque,
+                logging,
             ]
         ),
     ],
     "Gateway/Health": [
-        module("Findings", "GatewayAPI", "Messaging", "TextForms", "Wire"),
+        module("Findings", "GatewayAPI", "MemberTraits", "Messaging", "TextForms", "Wire"),
         .target(
             name: "GatewayHealth",
             dependencies: [
                 "GatewayCluster", "GatewayJobs", "GatewayMessages", "GatewayRequests",
                 "GatewayTraffic", "Counting", "Determinism", "GatewayAPI", "HTTP1", "HTTPServer",
-                "Inspection", "JSONText", "Journal", "LinkDiagnosis", "Memberlist",
-                "PrometheusText", "Reactor", "ServiceRouting", "TLS", "TextForms", "Wire",
-                "WireSecurity", "Findings", deque, logging,
+                "Inspection", "Journal", "LinkDiagnosis", "Memberlist", "PrometheusText", "Reactor",
+                "ServiceRouting", "TLS", "TextForms", "Wire", "WireSecurity", "Findings",
+                "MemberTraits", deque, logging,
             ]
         ),
     ],
@@ -207,7 +222,8 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             name: "Gateway",
             dependencies: [
                 "GatewayCluster", "GatewayHealth", "GatewayJobs", "GatewayMessages",
-                "GatewayRequests", "GatewaySQS", "GatewayTraffic", "Counting", "GatewayAPI",
+                "GatewayRequests", "GatewaySQS", "GatewayTraffic", "GatewayDNS", "Counting",
+                "GatewayAPI",
                 "HTTP1", "HTTPServer", "JSONText", "Journal", "Memberlist", "Messaging", "Reactor",
                 "Serf", "TLS", "MessageBuffers", "ServiceRouting", "TextForms", "Wire",
                 "WireSecurity", "Findings", logging,
@@ -221,30 +237,20 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
             dependencies: [
                 "Gateway", "GatewayHealth", "GatewayTraffic", "GatewayMessages", "GatewayCluster",
                 "GatewayRequests", "GatewayAPI", "HTTPClient", "Memberlist", "DNS", "JSONText",
-                "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux",
-                "Determinism", "TextForms", "Inspection", "WireSecurity", argumentParser, logging,
-                "Wire", "MemberAddresses", "ServiceRouting", "ACME", "Findings", "Messaging",
-                "HTTP1",
+                "Reactor", "TLS", "Journal", "Terminal", "YAMLText", "CLinux", "Determinism",
+                "TextForms", "Inspection", "WireSecurity", "Wire", "MemberAddresses",
+                "ServiceRouting", "ACME", "Findings", "Messaging", "HTTP1", "CommandOptions",
+                "JobStorage", "GatewayACME", "GatewayDNS", "MemberTraits", argumentParser, logging,
             ]
         ),
         .executableTarget(
             name: "pingctl",
             dependencies: [
-                "CCurl", "CWatchdog", "GatewayAPI", "JSONText", "TLS", "Terminal", "YAMLText",
-                "TextForms", "Inspection", "Reactor", "Wire", "WireSecurity", "MemberAddresses",
-                "ServiceRouting", "Findings", "Determinism", "JobQueue",
-                argumentParser,
+                "CCurl", "CLinux", "CWatchdog", "GatewayAPI", "JSONText", "TLS", "Terminal",
+                "YAMLText", "TextForms", "Inspection", "Reactor", "Wire", "WireSecurity",
+                "MemberAddresses", "ServiceRouting", "Findings", "Determinism", "CommandOptions",
+                "MemberTraits", argumentParser,
             ]
-        ),
-        program(
-            "pingsim",
-            "Simulation",
-            "JobSimulation",
-            "OutboxSimulation",
-            "TextForms",
-            "Determinism",
-            "ServiceRouting",
-            argumentParser
         ),
     ],
 ]
@@ -277,7 +283,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         tests("Serf", "Serf", "CapturedVectors"),
         tests("Messaging", "Messaging"),
         tests("Lane", "Messaging", "WireSecurity", "CapturedVectors"),
-        tests("Simulation", "Simulation"),
+        tests("Simulation", "Simulation", "ServiceRouting"),
         tests("Inspection", "Inspection", "CapturedVectors"),
     ],
     "Library": [
@@ -294,13 +300,20 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         tests("MessageBuffers", "MessageBuffers"),
         tests("OutboxProtocol", "OutboxSimulation"),
         tests("ServiceRouting", "ServiceRouting"),
-        tests("Journal", "Journal", "JobSimulation", "journal-writer"),
-        tests("Gateway", "Gateway", "TestNodes"),
+        tests("Journal", "JobStorage", "JobSimulation", "journal-writer"),
+        // A test target, so that it and its users see what is internal.
+        .testTarget(name: "GatewayTestSupport", dependencies: ["Gateway", "TestNodes"]),
+        tests("Gateway", "GatewayTestSupport"),
+        tests("GatewayCluster", "GatewayTestSupport"),
+        tests("GatewayMessages", "GatewayTestSupport"),
+        tests("GatewayJobs", "GatewayTestSupport"),
+        tests("GatewayProxy", "GatewayTestSupport"),
+        tests("GatewayServices", "GatewayTestSupport"),
+        tests("GatewayHealth", "GatewayTestSupport"),
     ],
     "Programs": [
         tests("pingd", "pingd"),
         tests("pingctl", "pingctl"),
-        tests("pingsim", "pingsim"),
         tests("Declaration", "pingd", "pingctl", "pingsim", argumentParser),
     ],
     "Project": [
@@ -324,6 +337,13 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         tests("Tidy"),
         tests("Documentation", "pingd", "pingctl", data: ["page-shell.bash", "examples.bash"]),
         tests("Interop", "TestNodes", "HTTPVectors", "Inspection", data: ["Pages"]),
+    ],
+    "Simulations": [
+        module("Simulation", "Membership", "Serf", "TextForms", "LinkDiagnosis", heap),
+        module("JobSimulation", "JobQueue", "Simulation"),
+        module("OutboxSimulation", "OutboxProtocol", "Simulation"),
+        program("pingsim", "JobSimulation", "OutboxSimulation", argumentParser),
+        tests("pingsim", "pingsim"),
     ],
     "Support": [
         module("TestSupport", "Determinism", "Reactor", "TLS", logging),
@@ -391,7 +411,7 @@ let chosenTests: [String]? = Context.environment["PINGD_TEST_TARGETS"]?.split(se
 /// A test target that `scripts/test` leaves out, because its run would skip every test.
 let omittedTests: String? = Context.environment["PINGD_TEST_WITHOUT"]
 let builtForTests: [Target] = testing.filter {
-    !$0.isTest || $0.name != omittedTests && chosenTests?.contains($0.name) ?? true
+    !$0.name.hasSuffix("Tests") || $0.name != omittedTests && chosenTests?.contains($0.name) ?? true
 }
 
 let package = Package(
@@ -400,7 +420,6 @@ let package = Package(
         .library(name: "Memberlist", targets: ["Memberlist"]),
         .executable(name: "pingd", targets: ["pingd"]),
         .executable(name: "pingctl", targets: ["pingctl"]),
-        .executable(name: "pingsim", targets: ["pingsim"]),
     ],
     dependencies: [
         // pingctl calls `_dumpHelp()`, which a minor release may change.

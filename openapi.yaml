@@ -2,7 +2,7 @@
 openapi: 3.1.0
 info:
   title: pingd
-  version: 0.9.0
+  version: 0.10.0-dev
   summary: An HTTP API to a gossip cluster, served by one of its members.
   description: |
     `pingd` is a full member of a cluster that uses HashiCorp's memberlist protocol. This API shows
@@ -16,10 +16,10 @@ info:
     - In JSON, strings must be Unicode, keys unique, and nesting at most 64 deep. Numbers are exact
       up to 2^64-1. A byte-order mark before the text is ignored.
     - Unknown fields of a body and unknown parameters are errors.
-    - `null` for an optional field counts as absent; up to 0.8.0 it gets 400. The exceptions are
+    - `null` for an optional field counts as absent. The exceptions are
       `json` as the only payload, the only recipient, a queue's settings, and the values of tags and attributes.
     - Durations are numbers with units, the largest unit first: `500ms`, `1.5s`, `1h30m`, `2d`. They
-      are whole milliseconds. A node up to 0.5.0 takes one whole number with `ms`, `s`, `m` or `h`.
+      are whole milliseconds.
     - `HEAD` works wherever `GET` does. An unsupported method gets 405 with `Allow`.
 
     **Responses**
@@ -46,10 +46,15 @@ info:
       Other requests get 421.
     - Requests with a foreign `Origin`, and those that a browser marks as another site's
       (`Sec-Fetch-Site`), get 403. `--http-origin` allows pages of another origin; responses to them
-      have CORS headers.
+      have CORS headers. A link on another site may lead only to the dashboard.
     - Every path needs the permission `read`, `send` or `operate`. Without it, a request gets 403
       `not-permitted`. `--http-allow` limits all clients. A line in `--http-token-file`, or the name
       in a client certificate, limits one of them.
+    - Without tokens and client certificates, the kernel tells which user has connected. Root and
+      the node's own user have all permissions, and others those of `--http-user`. Every user may
+      make the `GET` requests that show no payload: all except `/messages`, `/messages/dead`,
+      `/send/{id}`, `/doctor`, a single instance, and the jobs of a queue. A request that a node
+      has proxied comes from no user.
     - If a reload takes away what an open request needs, a long poll gets the 401, 403 or 421 of a
       new request. The connection of any other request closes.
   license:
@@ -482,7 +487,7 @@ paths:
   /history:
     get:
       operationId: getHistory
-      summary: What happened to members, and why
+      summary: What happened to members, and what was changed at them
       description: |
         Which members joined, were suspected, died, left or came back, as this node saw it.
         `evidence` has what led to each change: attempts to reach the member, and reports of other
@@ -523,6 +528,16 @@ paths:
                 - name-conflict
                 - finding-begin
                 - finding-end
+                - deploy
+                - roll-back
+                - instance-end
+                - drain
+                - resume
+                - reload
+                - reload-failed
+                - maintenance
+                - certificate
+                - key-rotation
           style: form
           explode: false
           example: [member-dead, member-leave]
@@ -534,6 +549,17 @@ paths:
             names them. A finding that is not about one member has this node's name as `member`.
             `address` is empty if the list of members lacks that name.
           schema: { type: boolean }
+        - name: changes
+          in: query
+          description: >-
+            Also lists what was changed at the node: the types from `deploy` on. Otherwise these are
+            listed only if `types` names them.
+          schema: { type: boolean }
+        - name: scope
+          in: query
+          description: >-
+            Adds the changes at up to 128 other members, and sorts by time. Not with `after`.
+          schema: { type: string, enum: [cluster] }
         - name: after
           in: query
           description: Only entries with a higher number.
@@ -600,21 +626,21 @@ paths:
         recipients fail, the status is still 200, and the response counts both. If there is no other
         member, it is 200 with an empty list.
 
-        **`wait`** sets how far each copy must come before the response. `sent` means that the
-        recipient's operating system has received every byte. `delivered` means that the recipient
-        has stored the message. Only this node and members with lanes can confirm that
-        (`confirmable`); for other members, `sent` is final. A lane carries messages of up to 1 MiB,
-        so `delivered` refuses a larger one for a member with lanes. If copies are still in progress
-        at the timeout, the status is 202, and `pending` counts them. `GET /send/{id}` and `receipt`
-        events report later changes.
+        **`wait`** sets how far each copy must come before the response. `delivered`, the default,
+        means that the recipient has stored the message. `sent` means that its operating system has
+        received every byte. Only this node and members with lanes can confirm a delivery
+        (`confirmable`); for other members, `sent` is final. So it is for a message above 1 MiB,
+        which no lane carries; an explicit `delivered` refuses that for a member with lanes. If
+        copies are still in progress at the timeout, the status is 202, and `pending` counts them.
+        `GET /send/{id}` and `receipt` events report later changes.
 
         **`Idempotency-Key`** makes retries safe. If the same request comes again, it gets the first
         response with `Idempotency-Replayed: true`, and nothing is sent twice.
 
         **`durable`** stores the message on this node's disk before the response (202). The node
-        then delivers it to each recipient within `ttl`, also to members that are away now, and
-        after a restart. A pingd node takes it once, however often it is sent. This needs
-        `--data-dir`.
+        then delivers it to each recipient, also to members that are away now, and after a restart.
+        A pingd node takes it once, however often it is sent; one without a data directory confirms
+        it only when it is read. This needs `--data-dir`.
 
         **Other bodies.** With `application/octet-stream`, the body is the payload, and query
         parameters set the rest; they are errors with a JSON body. Without any parameter, bytes that
@@ -898,7 +924,9 @@ paths:
       parameters:
         - name: wait
           in: query
-          description: How far each copy must come before the response; by default `sent`.
+          description: >-
+            How far each copy must come before the response. The default is `delivered`, except
+            that a durable batch is answered once it is stored.
           schema: { type: string, enum: [sent, delivered] }
         - name: timeout
           in: query
@@ -1055,8 +1083,9 @@ paths:
         messages.
 
         With `--data-dir` it also keeps, up to 1 GiB, every message that a consumer has not
-        acknowledged, and every durable message that no reader has fetched. A message is fetched
-        when it is in a response of this request or of `GET /events`, unless that has `peek`.
+        acknowledged, and every message that no reader has fetched, except UDP packets. A message is
+        fetched when it is in a response of this request or of `GET /events`, unless that has
+        `peek`.
 
         **Reading on.** Numbers grow by one with each message, whatever the filter, and are never
         used again. To continue, set `after` to `next` minus one. With `wait`, the response comes
@@ -1651,7 +1680,6 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '413': { $ref: '#/components/responses/JobsTooLarge' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
@@ -1694,7 +1722,6 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '413': { $ref: '#/components/responses/JobsTooLarge' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
@@ -1848,7 +1875,7 @@ paths:
       summary: End attempts as failed
       description: >-
         Each job pauses, or becomes a dead letter after its last attempt. Nothing changes for the
-        tokens in `expired`. With `"retry":false`, a first holder of 0.5.0 causes 409 `holder-outdated`.
+        tokens in `expired`.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -2057,7 +2084,6 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/NoHolder' }
@@ -2089,7 +2115,6 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/NoHolder' }
@@ -2113,7 +2138,6 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/NoHolder' }
         default: { $ref: '#/components/responses/Problem' }
@@ -2141,7 +2165,6 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/NoHolder' }
@@ -2164,7 +2187,6 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/NoHolder' }
         '507': { $ref: '#/components/responses/TooManyQueues' }
@@ -2221,7 +2243,7 @@ paths:
         default: { $ref: '#/components/responses/Problem' }
 
   /backup:
-    get:
+    post:
       operationId: downloadBackup
       summary: Back up the node's data while it runs
       description: |
@@ -2269,7 +2291,7 @@ paths:
 
         - `member-join`, `member-update`, `member-suspect`, `member-alive`, `member-dead`,
           `member-leave`: a `MemberEvent`, in the order in which this node saw them
-        - `receipt`: the new status of a copy of a message that this node has sent with `wait`,
+        - `receipt`: the new status of a copy of a message that this node has sent,
           after the response. It has the message's `id`, and the `result` as in `GET /send/{id}`
         - `ping`, `pong`: a `Message` of the ping/pong demo. `message`: any other. A payload above
           16 KiB is left out; read it from the inbox at `seq`
@@ -2299,6 +2321,8 @@ paths:
         After a restart, numbers behave as those of `/messages`, but are not the same numbers. The
         node disconnects a client that reads nothing for 30 s. A client that closes its sending side
         counts as disconnected.
+
+        A local user without the permission `read` must limit `types` to members and services.
       tags: [cluster]
       parameters:
         - name: after
@@ -3103,7 +3127,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [services, instances, gateways, notKnown]
+                required: [services, instances, gateways, notKnown, sites, sitesNotKnown, failures]
                 properties:
                   services:
                     type: array
@@ -3145,6 +3169,76 @@ paths:
                     p50Ms: 4
                     p99Ms: 25
                 gateways: [web1]
+                notKnown: []
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/MembersNotKnown' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /requests:
+    get:
+      operationId: listRequests
+      summary: The failed and slow requests of all gateways
+      description: >-
+        The node asks up to 128 members for 2 s. Each keeps 1,000 such requests in memory. With both
+        `failed` and `slower`, a request is listed if it is either; without both, all are. Needs the
+        permission `read`. See `docs/operate/requests.md`.
+      tags: [cluster]
+      parameters:
+        - name: failed
+          in: query
+          description: Those with 4xx or 5xx, and those that were abandoned or redirected in a loop.
+          schema: { type: boolean }
+        - name: slower
+          in: query
+          description: Those whose response took this long to begin; at least `500ms`.
+          schema: { type: string, minLength: 1 }
+          example: 1s
+        - name: since
+          in: query
+          description: >-
+            Only requests since then: a duration before now, or a time in RFC 3339 format that is
+            not in the future.
+          schema: { type: string, minLength: 1 }
+          example: 1h
+        - name: limit
+          in: query
+          description: The most requests. The oldest of the most frequent kind are left out first.
+          schema: { type: integer, minimum: 1, maximum: 1000, default: 100 }
+      responses:
+        '200':
+          description: The requests.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [requests, complete, notKnown]
+                properties:
+                  requests:
+                    type: array
+                    description: The oldest first.
+                    items: { $ref: '#/components/schemas/LoggedRequest' }
+                  complete:
+                    type: boolean
+                    description: False if further such requests may have been left out.
+                  notKnown:
+                    type: array
+                    description: The members that have not told theirs, and the dead gateways.
+                    items: { type: string }
+              example:
+                requests:
+                  - at: '2026-11-22T11:30:07.410Z'
+                    gateway: web1
+                    failed: true
+                    host: shop.example.com
+                    method: POST
+                    path: /orders
+                    status: 500
+                    durationMs: 12.4
+                    repeated: false
+                complete: true
                 notKnown: []
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
@@ -3407,6 +3501,8 @@ paths:
         - Redirects and cookies in the response lead back through the proxy.
         - With `Upgrade`, the connection changes to another protocol, such as WebSocket.
         - `Authorization` is removed if this node uses tokens.
+        - A page cannot use the API. A browser that opens it on loopback gets a 307 to
+          `proxy.localhost`. At the API's own origin, responses have a `sandbox` policy.
 
         See `docs/api/proxy.md`.
       tags: [messages]
@@ -3419,7 +3515,6 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429': { $ref: '#/components/responses/ProxyOverloaded' }
         '431': { $ref: '#/components/responses/Problem' }
-        '501': { $ref: '#/components/responses/ProxyUpgrade' }
         '502': { $ref: '#/components/responses/ProxyUnreachable' }
         '504': { $ref: '#/components/responses/ProxyTimeout' }
         '508': { $ref: '#/components/responses/ProxyLoop' }
@@ -3443,7 +3538,6 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429': { $ref: '#/components/responses/ProxyOverloaded' }
         '431': { $ref: '#/components/responses/Problem' }
-        '501': { $ref: '#/components/responses/ProxyUpgrade' }
         '502': { $ref: '#/components/responses/ProxyUnreachable' }
         '504': { $ref: '#/components/responses/ProxyTimeout' }
         '508': { $ref: '#/components/responses/ProxyLoop' }
@@ -3467,7 +3561,6 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429': { $ref: '#/components/responses/ProxyOverloaded' }
         '431': { $ref: '#/components/responses/Problem' }
-        '501': { $ref: '#/components/responses/ProxyUpgrade' }
         '502': { $ref: '#/components/responses/ProxyUnreachable' }
         '504': { $ref: '#/components/responses/ProxyTimeout' }
         '508': { $ref: '#/components/responses/ProxyLoop' }
@@ -3491,7 +3584,6 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429': { $ref: '#/components/responses/ProxyOverloaded' }
         '431': { $ref: '#/components/responses/Problem' }
-        '501': { $ref: '#/components/responses/ProxyUpgrade' }
         '502': { $ref: '#/components/responses/ProxyUnreachable' }
         '504': { $ref: '#/components/responses/ProxyTimeout' }
         '508': { $ref: '#/components/responses/ProxyLoop' }
@@ -3510,7 +3602,6 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429': { $ref: '#/components/responses/ProxyOverloaded' }
         '431': { $ref: '#/components/responses/Problem' }
-        '501': { $ref: '#/components/responses/ProxyUpgrade' }
         '502': { $ref: '#/components/responses/ProxyUnreachable' }
         '504': { $ref: '#/components/responses/ProxyTimeout' }
         '508': { $ref: '#/components/responses/ProxyLoop' }
@@ -3538,6 +3629,11 @@ paths:
                     type: array
                     description: The members whose latest instances are not known; usually missing.
                     items: { type: string }
+                  complete:
+                    type: boolean
+                    description: >-
+                      False at a first node that has reached no address of its join list, and so
+                      lists only its own services; otherwise missing.
               example:
                 services:
                   - name: api
@@ -4096,8 +4192,8 @@ paths:
       summary: Read another member's API through this node
       description: >-
         Reads one of these paths from another pingd member, over a lane, with that path's
-        parameters. The response is that member's, and has at most 8 MiB. From a member with version
-        0.1.0, only `self` can be read. A member whose `--http-allow` lacks `read` returns 403,
+        parameters. The response is that member's, and has at most 8 MiB.
+        A member whose `--http-allow` lacks `read` returns 403,
         except for `self`.
       tags: [node]
       parameters:
@@ -4308,10 +4404,13 @@ paths:
     post:
       operationId: join
       summary: Join members by address
-      description: >-
+      description: |
         Names are looked up, and all addresses are dialled at once. The response comes when every
         address has a result, or after `timeout`; attempts that are still in progress then continue.
         A name with several addresses counts as joined when one of them is.
+
+        With `key`, the node first tries that key at the first address. If the member there has it,
+        it replaces the node's keys. A node that has had other members keeps its keys.
       tags: [cluster]
       requestBody:
         required: true
@@ -4336,9 +4435,16 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/Leaving' }
+        '409':
+          description: >-
+            `has-members`: the node has had other members, so it does not take `key`. `leaving`: it
+            is leaving the cluster.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '500': { $ref: '#/components/responses/KeyringNotSaved' }
         '502':
           description: '`join-failed`: no address was reached. `addresses` has the reason for each.'
           content:
@@ -4505,8 +4611,8 @@ paths:
         every node, then remove the old one everywhere. If a node uses a key that others do not
         have, they cannot read its messages.
 
-        With `--keyring FILE`, the change is written to the file before it is applied, and `saved`
-        is true. Otherwise it lasts until the process stops.
+        With `--data-dir` or `--keyring`, the change is written to the keyring file before it is
+        applied, and `saved` is true. Otherwise it lasts until the process stops.
 
         With `scope=cluster`, all members make the change: those of a Serf cluster by Serf's
         queries, others over lanes. The response says which members have done it, which have not,
@@ -4853,11 +4959,6 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-    HolderOutdated:
-      description: '`holder-outdated`: the `members` have an earlier pingd, which cannot do this. Nothing was done.'
-      content:
-        application/problem+json:
-          schema: { $ref: '#/components/schemas/Problem' }
     NoSuchJob:
       description: '`job-not-found`: no member has a job with this id.'
       content:
@@ -5005,7 +5106,6 @@ components:
             retryable: false
     KeyConflict:
       description: >-
-        `not-encrypted`: the node was started without a key, and encryption would cut it off.
         `primary-key`: the key that encrypts cannot be removed. `keyring-full`: there are already 16
         keys. `keys-changed`: another request changed the keyring at the same time.
         `members-cut-off`: with `scope=cluster`, `members` could not talk to the others any more.
@@ -5016,10 +5116,9 @@ components:
             type: about:blank
             title: Conflict
             status: 409
-            detail: >-
-              This node does not encrypt gossip, so it has no keys; start it with --key or --keyring.
-            code: not-encrypted
-            retryable: false
+            detail: Another request changed the keys at the same time; list them, then try again.
+            code: keys-changed
+            retryable: true
     KeyringNotSaved:
       description: '`keyring-not-saved`: the file cannot be written. Nothing was changed.'
       content:
@@ -5214,20 +5313,6 @@ components:
             detail: '"node2" has too many requests; nothing was done.'
             code: overloaded
             retryable: true
-    ProxyUpgrade:
-      description: >-
-        `upgrade-not-supported`: the request asks for another protocol, and the member runs version
-        0.1.0, which cannot relay it.
-      content:
-        application/problem+json:
-          schema: { $ref: '#/components/schemas/Problem' }
-          example:
-            type: about:blank
-            title: Not Implemented
-            status: 501
-            detail: '"node2" runs an older pingd, which supports only HTTP here; update it.'
-            code: upgrade-not-supported
-            retryable: false
     ProxyUnreachable:
       description: >-
         Nothing was done: `unreachable`, no lane to the member could be opened; `no-lane`, the
@@ -5289,8 +5374,8 @@ components:
     ForeignOrigin:
       description: >-
         `foreign-origin`: the request comes from a web page of another origin. `not-permitted`: the
-        token or the node does not allow it. If the token lacks a permission, `WWW-Authenticate`
-        names it as `scope`.
+        token, the local user or the node lacks the permission. For a token, `WWW-Authenticate`
+        names it as `scope`; for a user, `detail` has the setting to add.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -5343,7 +5428,6 @@ components:
     NodeNotReadable:
       description: |
         - `no-lane`: the member does not support lanes
-        - `member-too-old`: the member runs version 0.1.0
         - `unreachable`: the member could not be reached
         - `answer-too-large`, `broken-answer`, `call-lost`: its response cannot be passed on
       content:
@@ -5427,8 +5511,9 @@ components:
       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$'
     SendLifetime:
       description: >-
-        How long a durable message waits for its recipients, from `1s` to `168h`. The default is
-        `24h`. Only with `durable`.
+        How long a durable message waits for its recipients, from `1s` to `168h`. Without it, the
+        message waits until its recipient is forgotten, or has left for good a day ago. Only with
+        `durable`.
       type: string
       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$'
       example: 1h
@@ -5436,7 +5521,7 @@ components:
       description: >-
         A name by which applications that share a node tell their messages apart: 1 to 255 visible
         ASCII characters without spaces. A message with a topic may have 1 MiB, and `reliable` must
-        not be false. Members without lanes, and pingd up to 0.3.0, get only the payload.
+        not be false. Members without lanes get only the payload.
       type: string
       pattern: '^[!-~]{1,255}$'
       example: mail
@@ -5444,8 +5529,8 @@ components:
       type: string
       enum: [sent, delivered]
       description: >-
-        How far each copy must come before the response; by default `sent`. If set, `receipt` events
-        report later changes.
+        How far each copy must come before the response. The default is `delivered`, except that a
+        durable message is answered once it is stored.
     MemberState:
       type: string
       enum: [alive, suspect, dead, left]
@@ -5537,8 +5622,8 @@ components:
         complete:
           type: boolean
           description: >-
-            False while the node has not found its cluster, so that members may be missing. Nodes up
-            to 0.2.0 leave it out. With `service`, also false while the node does not know which
+            False while the node has not found its cluster, so that members may be missing.
+            With `service`, also false while the node does not know which
             instances it has.
         counts:
           type: object
@@ -5570,6 +5655,10 @@ components:
         last:
           $ref: '#/components/schemas/SequenceNumber'
           description: The number of the newest entry.
+        notKnown:
+          type: array
+          description: With `scope`, the members whose changes are missing.
+          items: { type: string }
     HistoryEntry:
       type: object
       required: [number, at, type, member, address, incarnation, summary, evidence]
@@ -5578,7 +5667,7 @@ components:
         at:
           type: string
           format: date-time
-          description: By the clock of the node that responds.
+          description: By the clock of the node that has recorded it.
         type:
           type: string
           enum:
@@ -5590,6 +5679,16 @@ components:
             - name-conflict
             - finding-begin
             - finding-end
+            - deploy
+            - roll-back
+            - instance-end
+            - drain
+            - resume
+            - reload
+            - reload-failed
+            - maintenance
+            - certificate
+            - key-rotation
         member: { type: string, description: The member's name. }
         address: { type: string, description: 'Its gossip address, `ip:port`.' }
         incarnation: { type: integer, format: int64, minimum: 0, maximum: 4294967295 }
@@ -5597,6 +5696,8 @@ components:
           type: string
           description: The cause, such as `process-ended`, if one is known.
         summary: { type: string, description: 'What happened and why, in a sentence.' }
+        service: { type: string, description: 'For a change of an instance, its service.' }
+        version: { type: string, description: What the id and the tags of that instance say. }
         evidence:
           type: array
           description: The observations that led to it, the oldest first.
@@ -5618,7 +5719,7 @@ components:
         text: { type: string, description: 'The same for people, in a sentence.' }
     Forgotten:
       type: object
-      required: [name, forgotten, silent]
+      required: [name, forgotten, silent, cancelled]
       properties:
         name: { type: string, description: The member that is no longer listed. }
         forgotten:
@@ -5971,7 +6072,7 @@ components:
         servedPerSecond:
           description: >-
             Requests of this node's visitors that were served, on average since the previous sample.
-            `null` without a public listener. This and the following are missing up to 0.8.0.
+            `null` without a public listener.
           type: array
           items: { type: [number, 'null'], format: double, minimum: 0 }
         refusedPerSecond:
@@ -6172,7 +6273,7 @@ components:
 
     TrafficRow:
       type: object
-      required: [service, requests, errors, perSecond]
+      required: [service, requests, errors, refused, perSecond]
       properties:
         service: { type: string }
         member: { type: string, description: Missing for a service as a whole. }
@@ -6182,7 +6283,12 @@ components:
         refused:
           type: integer
           format: int64
-          description: Responses with 4xx. Missing if an earlier release has relayed some requests.
+          description: Responses with 4xx.
+        redirected: { type: integer, format: int64, description: Responses with 3xx except 304. }
+        abandoned:
+          type: integer
+          format: int64
+          description: Requests whose client left or stalled before the response began.
         perSecond: { type: number }
         p50Ms:
           type: number
@@ -6201,6 +6307,26 @@ components:
           description: Those that show the page for maintenance instead.
           items: { type: string }
         figures: { $ref: '#/components/schemas/TrafficRow' }
+    LoggedRequest:
+      type: object
+      required: [at, gateway, failed, durationMs, repeated]
+      properties:
+        at: { type: string, format: date-time, description: When the request ended. }
+        gateway: { type: string }
+        failed: { type: boolean, description: False if it was only slow. }
+        host: { type: string, description: 'Missing for a TCP connection, as are the next two.' }
+        method: { type: string }
+        path: { type: string, description: 'Without the query, and cut at 256 bytes.' }
+        status: { type: integer, description: Missing if the client got no response. }
+        durationMs: { type: number, description: 'Until the response began, or else the end.' }
+        site: { type: string }
+        service: { type: string }
+        member: { type: string, description: Missing if the request has reached no instance. }
+        instance: { type: string }
+        requestId: { type: string }
+        error: { type: string, description: 'As in the access log, or `redirect-loop`.' }
+        reason: { type: string }
+        repeated: { type: boolean, description: True for an attempt that was retried elsewhere. }
     FailedRequest:
       type: object
       required: [at, gateway, service, code, repeated]
@@ -6229,6 +6355,9 @@ components:
           type: array
           description: Up to 20 members that may have other instances than these; usually missing.
           items: { type: string }
+        complete:
+          type: boolean
+          description: In `GET /services/{name}`, the same as in `GET /services`.
     Instance:
       type: object
       description: One instance of a service.
@@ -6435,7 +6564,9 @@ components:
           type: integer
           minimum: 0
           description: >-
-            Messages that were deleted from the inbox before the consumer acknowledged them.
+            Messages that were deleted from the inbox before the consumer acknowledged them. If the
+            consumer is new, and is the first reader after such a loss: all messages that this inbox
+            has deleted unread.
         dead:
           type: integer
           minimum: 0
@@ -6641,7 +6772,7 @@ components:
         notKnown:
           type: array
           items: { type: string }
-          description: Members that may have more jobs, and are away, did not answer or have 0.5.0.
+          description: Members that may have more jobs, and are away or did not answer.
     JobIds:
       type: object
       required: [ids]
@@ -6681,7 +6812,7 @@ components:
           description: Jobs that were added later stay; by default now. A time in the future gets 400.
     PurgedJobs:
       type: object
-      required: [queue, deleted, more, notKnown]
+      required: [queue, deleted, more, cutoff, notKnown]
       properties:
         queue: { type: string }
         deleted: { type: integer, minimum: 0 }
@@ -6703,6 +6834,7 @@ components:
         backoff: { type: string }
         sqsWait: { type: string, description: How long a poll through SQS waits that names no time. }
         maxWait: { type: string, description: How long a job may be due or run before that is a fault. }
+        deadLetterQueue: { type: string, description: The queue to which dead letters move. The `RedrivePolicy` of SQS sets it. }
         paused: { type: boolean, description: Whether workers get no jobs. }
         copies: { type: integer, minimum: 1, maximum: 2, description: 'After a change, the disks that have it.' }
         notKnown:
@@ -6818,7 +6950,7 @@ components:
           description: Members that may have more jobs, and are away or did not answer.
     DeadJob:
       type: object
-      required: [id, reason, attempts, diedAt, bytes, base64]
+      required: [id, reason, attempts, diedAt, bytes, base64, failures]
       properties:
         id: { $ref: '#/components/schemas/JobId' }
         reason: { type: string, enum: [attempts, ttl], description: 'What has run out; `attempts` also for a job without a good copy.' }
@@ -6850,7 +6982,7 @@ components:
         after: { $ref: '#/components/schemas/JobId' }
     DeadJobsResult:
       type: object
-      required: [queue, done, unknown, left]
+      required: [queue, done, unknown, left, notKnown]
       properties:
         queue: { type: string }
         done:
@@ -6927,7 +7059,9 @@ components:
           type: integer
           minimum: 1
           description: Copies of jobs that have failed their check and are not repaired; absent without any.
-        lastError: { type: string, description: The latest error of a job that is failing or dead. }
+        lastError:
+          type: string
+          description: The latest error of a failing or dead job. It needs the permission `read`.
         settings: { $ref: '#/components/schemas/QueueSettings' }
         notKnown:
           type: array
@@ -7077,7 +7211,7 @@ components:
         expiresAt:
           type: string
           format: date-time
-          description: When the `ttl` of the oldest message ends.
+          description: When the `ttl` of the oldest message ends; the year 9999 if it has none.
         reason: { $ref: '#/components/schemas/OutboxReason' }
 
     OutboxReason:
@@ -7085,6 +7219,7 @@ components:
       description: >-
         Why durable messages wait. `sending`: they are on their way. `member-away`: the member is
         dead or has left. `inbox-full`: its inbox is full of messages that wait for their reader.
+        `unread`: it has no data directory, and confirms them only when they are read.
         `not-confirmed`: it counts as alive, but cannot be reached or cannot store them. Later
         versions may add reasons.
       example: member-away
@@ -7173,7 +7308,7 @@ components:
       pattern: '^[0-7][0-9A-HJKMNP-TV-Z]{25}(\.[0-9]+)?$'
     ClusterStatus:
       type: object
-      required: [ok, at, node, counts, findings]
+      required: [ok, verdict, unchecked, unseen, at, node, counts, findings, promises]
       properties:
         ok: { type: boolean, description: Whether the verdict is `well`. }
         verdict: { $ref: '#/components/schemas/Verdict' }
@@ -7184,8 +7319,7 @@ components:
         unseen:
           type: array
           description: >-
-            What the verdict does not cover, each in a sentence, such as facts that a member of an
-            earlier release cannot give.
+            What the verdict does not cover, each in a sentence.
           items: { type: string }
         promises:
           type: array
@@ -7194,6 +7328,20 @@ components:
             worst first, and one more that stands for the rest.
           items: { $ref: '#/components/schemas/HealthPromise' }
         at: { type: string, format: date-time }
+        traffic:
+          type: object
+          description: The requests of the last minute, as in `GET /traffic`. Missing without sites.
+          required: [sites, omitted, notKnown]
+          properties:
+            sites:
+              type: array
+              description: Up to 20, the worst first.
+              items: { $ref: '#/components/schemas/SiteTraffic' }
+            omitted: { type: integer, description: How many more sites there are. }
+            notKnown:
+              type: array
+              description: The gateways whose requests are missing.
+              items: { type: string }
         node:
           type: object
           description: The node that responds.
@@ -7222,7 +7370,7 @@ components:
               description: How many members' findings are current, this node's too.
             older:
               type: array
-              description: Those of them that run an earlier release, and tell only of themselves.
+              description: The members with the finding `member-too-old`.
               items: { type: string }
             missing:
               type: array
@@ -7332,7 +7480,7 @@ components:
           description: The further findings of this kind that the response leaves out, if any.
     Examination:
       type: object
-      required: [ok, at, asked, answered, silent, findings]
+      required: [ok, verdict, unchecked, unseen, at, asked, answered, silent, findings, promises]
       properties:
         ok: { type: boolean, description: Whether the verdict is `well`. }
         verdict: { $ref: '#/components/schemas/Verdict' }
@@ -7343,8 +7491,7 @@ components:
         unseen:
           type: array
           description: >-
-            What the verdict does not cover, each in a sentence, such as facts that a member of an
-            earlier release cannot give.
+            What the verdict does not cover, each in a sentence.
           items: { type: string }
         promises:
           type: array
@@ -7458,7 +7605,7 @@ components:
           items: { type: string }
         permissions:
           type: array
-          description: What the client may do, with its token if one is needed.
+          description: What the client may do, by its token, certificate or local user.
           items: { type: string, enum: [read, send, operate] }
         counters:
           type: object
@@ -7467,6 +7614,7 @@ components:
             those with `proxy-` to the proxy. These count what a limit of the API has refused or
             ended: `http-connections-refused`, `http-connections-refused-for-address`,
             `http-timeouts`, `http-idle-timeouts`, `http-write-stalls`, `http-bodies-cut-off`,
+            `http-connections-cut-for-memory`,
             `http-pipelines-held`, `http-faults-REASON`.
           additionalProperties: { type: integer, format: int64, minimum: 0 }
         queues:
@@ -7486,6 +7634,12 @@ components:
           description: >-
             `[name/]host[:port]`. The default port is the node's own. A single address needs no
             list.
+        key:
+          type: string
+          contentEncoding: base64
+          description: The cluster's key, which an invitation has before its `@`.
+          pattern: >-
+            ^([A-Za-z0-9+/]{21}[AQgw]==|[A-Za-z0-9+/]{32}|[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=)$
         timeout: { $ref: '#/components/schemas/SendTimeout' }
     JoinAddress:
       type: string
@@ -7548,6 +7702,11 @@ components:
       properties:
         keys: { $ref: '#/components/schemas/Keyring' }
         saved: { type: boolean, description: Whether changes survive a restart. }
+        file:
+          type: string
+          description: >-
+            The file on the node's machine that has its keys, which `pingctl invite` reads. Missing
+            if no file has them.
     Keyring:
       type: array
       description: The keys, the primary first.
@@ -7560,7 +7719,7 @@ components:
           bits: { type: integer, enum: [128, 192, 256] }
     ClusterKeys:
       type: object
-      required: [complete, members, dead]
+      required: [complete, members, dead, left]
       properties:
         id:
           type: string
@@ -7660,6 +7819,7 @@ components:
             - delivery-failed
             - expectation-failed
             - foreign-origin
+            - has-members
             - head-too-large
             - holder-outdated
             - holder-unavailable
@@ -7684,7 +7844,6 @@ components:
             - loop-detected
             - member-alive
             - member-not-alive
-            - member-too-old
             - members-cut-off
             - members-not-known
             - metadata-too-large
@@ -7699,7 +7858,6 @@ components:
             - no-upstream
             - node-stopped
             - node-unresponsive
-            - not-encrypted
             - not-found
             - not-implemented
             - not-ordered
@@ -7734,7 +7892,6 @@ components:
             - unreachable
             - unsupported-content-coding
             - unsupported-media-type
-            - upgrade-not-supported
             - upstream-overloaded
             - upstream-timeout
             - upstream-unreachable

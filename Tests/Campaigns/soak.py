@@ -19,7 +19,8 @@ from lab.campaign import SEED, Campaign, exit_code
 
 # The first one is the default.
 NAMES = ["load", "kills", "deploys", "one-host", "containers", "stack", "restarts", "certificates",
-         "proxies", "sqs", "crowd", "churn", "doctor", "serf", "guest", "api", "clients"]
+         "proxies", "sqs", "crowd", "downloads", "churn", "doctor", "serf", "guest", "api",
+         "clients"]
 USAGE = """Usage: scripts/soak [--CAMPAIGN] [--pingd PROGRAM] [OPTION...] [--help]
 
 Builds pingd, and runs it among real programs, under load and faults. A campaign's own --help says
@@ -164,6 +165,8 @@ def main() -> int:
     if "--inside" in words:
         return run_inside(name, campaign, options)
     os.environ["PATH"] += ":/usr/sbin:/sbin"
+    # Nodes without a key share this one, not that of the user who runs the campaign.
+    os.environ["XDG_STATE_HOME"] = str(REPOSITORY / ".build/soak-state")
     before = require(campaign)
     command = [*before, campaign.python, "-B", __file__, *words, *subject(campaign, options),
                "--inside"]

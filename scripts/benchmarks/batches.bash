@@ -86,7 +86,7 @@ measure_batches() {
         return
     fi
     run_pair "$1"
-    send_all "${started[1]}" single- delivered
+    send_all "${started[1]}" single-
     for shape in "${shapes[@]}"; do
         for mode in delivered read; do in_turns 1 send_batches pingd "$mode" "$shape"; done
     done > "$scratch/shapes"

@@ -33,7 +33,8 @@ LOADS: dict[str, Load] = {
     "keys": Load("JSON jobs in batches with keys", rounds=6, size=1000, has_keys=True,
                  is_json=True),
     "crowd": Load("one job a request, 63 clients", rounds=9, clients=63),
-    "crowd-keys": Load("the same with JSON and keys", rounds=9, clients=63, has_keys=True,
+    # So many that the holders empty their logs twice.
+    "crowd-keys": Load("the same with JSON and keys", rounds=33, clients=63, has_keys=True,
                        is_json=True),
     "alone": Load("a job with JSON and a key, alone", rounds=90, has_keys=True, is_json=True),
 }

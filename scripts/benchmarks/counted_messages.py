@@ -46,9 +46,9 @@ def order(number: int) -> dict[str, object]:
 def post(link: http.client.HTTPConnection, messages: list[Message]) -> None:
     kind = "json" if len(messages) == 1 else "x-ndjson"
     if len(messages) == 1:
-        path, body = "/send", json.dumps({**messages[0], "wait": "delivered"})
+        path, body = "/send", json.dumps(messages[0])
     else:
-        path = "/send/batch?wait=delivered"
+        path = "/send/batch"
         body = "".join(json.dumps(message, separators=(",", ":")) + "\n" for message in messages)
     link.request("POST", path, body, {"Content-Type": f"application/{kind}"})
     response = link.getresponse()

@@ -6,7 +6,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from lab.node import Node, free_ports
+from lab.node import Node, free_ports, new_key
 from lab.waiting import expect
 from lab.workspace import Workspace
 
@@ -75,8 +75,9 @@ class Nodes:
         self.has_disks = has_disks
         self.all: list[Node] = []
         self.dumps: int = 0
+        key = new_key()
         for number in range(size):
-            flags = [*options, *(f"--join={node.bind}" for node in self.all)]
+            flags = [*options, f"--key={key}", *(f"--join={node.bind}" for node in self.all)]
             flags += [f"--data-dir={folder}/disk{number}"] if has_disks else []
             flags += QUIET if is_quiet else []
             before = counted(folder / f"count{number}") + WITHOUT_CLOCK

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# What scripts/bench measures of static files; sourced by it, after http2.bash. A node, nginx and
-# Caddy serve the same folder over HTTP/1.1, each with one thread and without a log.
+# What scripts/bench measures of static files and features; sourced by it, after http2.bash.
+# A node, nginx and Caddy serve the same folder over HTTP/1.1, each with one thread and without a
+# log. The node has only the system calls that the packaged unit allows.
 # shellcheck disable=SC2154 # scripts/bench and its other parts set the variables.
 
 run_files_pingd() {
-    "$pingd" --name front --bind "$(at 0)" --http "$(at "$to_http")" --http-threads "$threads" \
+    python3 -B scripts/benchmarks/restricted.py \
+        "$pingd" --name front --bind "$(at 0)" --http "$(at "$to_http")" --http-threads "$threads" \
         --public-listen "$(at "$public_offset")" --publish '*=site' \
         --service "site=file:$application" &> "$scratch/front.log" &
     started+=($!)
@@ -63,3 +65,7 @@ measure_files() {
     download_large $((3 * visits))
     end_all_nodes
 }
+
+measure_features() { python3 scripts/benchmarks/features.py cpu "$1" "$pingd" "$send_seconds"; }
+
+measure_cores() { python3 scripts/benchmarks/features.py cores "$1" "$pingd" "$members_seconds"; }

@@ -150,17 +150,18 @@ measure_send() {
     end_started
 }
 
-# send_all PID PREFIX [WAIT]: 64 connections that send to the member peer, from the node above it.
+# send_all PID PREFIX: 64 connections that send to the member peer, from the node above it.
 send_all() {
     load "$1" "$2" "$send_seconds" "${wrk_members[@]}" \
         --script scripts/benchmarks/send.lua "http://127.0.0.1:$((base + to_http + 1))/send" -- \
-        peer note "${@:3}"
+        peer note
 }
 
 # run_pair KIND [SETTING=VALUE...]: a node called peer, with these settings, and one that sends to it,
 # whose pid is then started[1].
 run_pair() {
-    local settings=("${@:2}")
+    # shellcheck disable=SC2034  # run reads it
+    local insecure=false settings=("${@:2}")
     (($# == 1)) || local -x "${settings[@]}"
     run "$1" peer 0
     (($# == 1)) || unset "${settings[@]%%=*}"
@@ -175,12 +176,11 @@ run_pair() {
 measure_between() {
     run_pair "$1"
     send_all "${started[1]}" ''
-    ! is_pingd "$1" || send_all "${started[1]}" delivered- delivered
     end_started
     is_pingd "$1" || return 0
     rm -rf "$scratch/journal"
     run_pair "$1" "PINGD_DATA_DIR=$scratch/journal"
-    send_all "${started[1]}" stored- delivered
+    send_all "${started[1]}" stored-
     end_started
 }
 

@@ -49,6 +49,21 @@ LINK_FAULTS = {"forgotten": "connection forgotten", "cut": "link cut", "outward"
 STREAMS = {"upgrade": "WebSockets", "events": "event streams", "tcp": "forwards"}
 SERVERS = {"gunicorn": "gunicorn", "uvicorn": "uvicorn", "go": "Go server"}
 PLACES = {1: "one host", 3: "three hosts"}
+FEATURES: list[tuple[str, str, float]] = [
+    ("get", "GET of 1 KiB", 1.3),
+    ("connect", "the same on a new connection", 1.3),
+    ("handshake", "the same with a TLS handshake", 1.3),
+    ("login", "GET of 1 KiB behind a login server", 1.3),
+    ("post", "POST of 2 kB", 1.3),
+    ("upload", "POST of 200 kB", 1.3),
+    ("page", "a page of 40 kB", 1.3),
+    ("page-h2", "the same over HTTP/2", 1.3),
+    ("compressed", "the same over HTTP/1.1, compressed", 0.5),
+    ("script", "a folder's script of 400 kB, compressed", 0.05),
+    ("sibling", "the same with a .gz file beside it", 1.2),
+    ("photo", "a folder's photo of 150 kB", 1.1),
+    ("photo-h2", "the same over HTTP/2", 1.0),
+]
 DISTANCES = {"unlimited": "80 ms", "limited": "80 ms, 50 Mbit/s"}
 
 
@@ -133,10 +148,8 @@ ROWS = [
     Row("POST /send between two nodes, CPU each", "between", "cpu", "us", "go",
         ratio_at_most=0.2),
     Row("POST /send between two nodes, per second", "between", "rate", "", "go",
-        ratio_at_least=5),
+        ratio_at_least=8),
     Row("the same, p99", "between", "p99", "ms", "go"),
-    Row("the same, until delivered (Go: until sent)", "between", "delivered-rate", "", "go",
-        "rate", ratio_at_least=3),
     Row("the same, until on disk (Go: until sent)", "between", "stored-rate", "", "go", "rate",
         ratio_at_least=1),
     Row("batches, delivered (other: one a request)", "batches", "delivered-rate", "", "pingd",
@@ -238,6 +251,15 @@ ROWS = [
       for size, what, unit in [("4 kB", "cpu", "us"), ("1 GiB", "large-cpu", "ms")]
       for peer, most in [("nginx", 1.5), ("caddy", 0.5)]),
     Row("a folder, memory that the file of 1 GiB adds", "files", "more", "MiB", at_most=2),
+    *(Row(f"CPU, {title}", "features", what, "us", "nginx", ratio_at_most=most)
+      for what, title, most in FEATURES),
+    Row("CPU, a DNS query", "features", "dns", "us", "dnsmasq", ratio_at_most=1.3),
+    *(row for what, title in [("handshake", "TLS handshakes"), ("compressed", "compressed pages")]
+      for row in [
+        Row(f"{title} per second", "cores", f"{what}-rate", "", "single"),
+        Row("the same, cores that the node takes", "cores", f"{what}-cores", "cores", "single"),
+        Row("the same, share of the busiest thread", "cores", f"{what}-share", "", "single"),
+    ]),
     Row("public GET of 1 KiB, CPU of both hops", "traffic", "cpu", "us", "haproxy",
         ratio_at_most=0.9),
     Row("the same with an access log (other: without)", "traffic", "logged-cpu", "us", "pingd",
@@ -345,6 +367,7 @@ NAMES = {"api": "the HTTP API",
          "go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd",
          "nats": "NATS", "postgres": "PostgreSQL", "haproxy": "haproxy",
          "unwatched": "no crash detection", "caddy": "Caddy", "plain": "no rules",
+         "single": "one thread", "dnsmasq": "dnsmasq",
          "direct": "no detours", "straight": "straight connection",
          "tenth": "a tenth of the size", "": ""}
 

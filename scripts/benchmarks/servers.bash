@@ -16,8 +16,9 @@ run() {
     local kind=$1 name=$2 gossip=$((base + $3)) http=$((base + $3 + to_http)) join=()
     if is_pingd "$kind"; then
         [[ -z ${4:-} ]] || join=(--join "127.0.0.1:$4")
-        PINGD_HTTP_MAX_CONNECTIONS=12000 "${!kind}" --name "$name" --bind "127.0.0.1:$gossip" \
-            --http "127.0.0.1:$http" "${join[@]}" \
+        # The Go programs, which join it or are compared with it, have no key.
+        PINGD_GOSSIP_INSECURE=${insecure:-true} PINGD_HTTP_MAX_CONNECTIONS=12000 "${!kind}" \
+            --name "$name" --bind "127.0.0.1:$gossip" --http "127.0.0.1:$http" "${join[@]}" \
             > "$scratch/$name.out" 2> "$scratch/$name.log" &
     else
         [[ -z ${4:-} ]] || join=(-join "127.0.0.1:$4")

@@ -8,7 +8,7 @@ make_certificate() {
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 \
         -subj /CN=localhost -addext subjectAltName=DNS:localhost,IP:127.0.0.1 \
         -keyout "$scratch/tls.key" -out "$scratch/tls.crt" 2> /dev/null
-    cat "$scratch/tls.crt" "$scratch/tls.key" > "$scratch/tls.pem"
+    (umask 077; cat "$scratch/tls.crt" "$scratch/tls.key" > "$scratch/tls.pem")
 }
 
 secure_address() { echo "https://127.0.0.1:$((base + to_http))/members"; }

@@ -6,7 +6,7 @@
 
 # Ports above base: the chat, the first hop, and the second of haproxy.
 chat_offset=41 public_offset=42 site_forward_offset=43 chat_forward_offset=44 to_second_hop=4
-# pingd's default of --http-threads, which haproxy gets too; nginx is one process.
+# The --http-threads of pingd, which haproxy gets too; nginx is one process.
 threads=1
 scheme=http wrk_alone=(--threads 1 --connections 1)
 

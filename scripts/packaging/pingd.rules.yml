@@ -216,7 +216,7 @@ groups:
           expr: 'job:pingd_trouble{code="flapping", state!="dead"}' }
 
       - { alert: PingdKeyOrLabelDiffers, for: 5m, annotations: *finding,
-          expr: 'job:pingd_trouble{code=~"other-key|other-label|foreign-packets", state!="dead"}' }
+          expr: 'job:pingd_trouble{code=~"other-key|other-label", state!="dead"}' }
 
       - { alert: PingdRedundancyLost, for: 3m, annotations: *finding,
           expr: 'job:pingd_trouble{code="redundancy-lost"}' }

@@ -70,7 +70,8 @@ STEPS = [
     Step("library", "scripts/packaging/trial-library", PACKAGES),
     Step("earlier", 'mkdir -p "$work/earlier" && git archive "$earlier_commit" | '
          'tar -x -C "$work/earlier" && cd "$work/earlier" && unset PINGD_SCRATCH && '
-         'source "$OLDPWD/scripts/parts/build.bash" && release_build --product pingd',
+         'source "$OLDPWD/scripts/parts/build.bash" && release_build --product pingd && '
+         "release_build --product pingctl",
          ("Tests/Released/commits.txt", "scripts/parts/build.bash")),
     Step("upgrade", 'scripts/soak --stack --upgrade-from "$earlier"', CAMPAIGNS),
     Step("certificates", 'scripts/soak --certificates --upgrade-from "$earlier"', CAMPAIGNS),
@@ -183,6 +184,8 @@ class Release:
               flush=True)
 
     def commit_records(self) -> None:
+        for former in Path("Tests/Released").glob("openapi-*.yaml"):
+            former.unlink()
         shutil.copy("openapi.yaml", f"Tests/Released/openapi-{self.version}.yaml")
         if git("status", "--porcelain", "Tests/Released"):
             subprocess.run(["git", "add", "Tests/Released"], check=True)

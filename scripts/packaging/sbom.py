@@ -46,7 +46,7 @@ SYSTEM = {
     "libyaml-0-2": "MIT",
     "libnghttp2-14": "MIT",
     "libcrypt1": "LGPL-2.1-or-later",
-    "zlib1g": "Zlib",
+    "libisal2": "BSD-3-Clause",
 }
 
 
@@ -144,12 +144,6 @@ def system(program):
     """Components of the system's libraries that the program asks for."""
     wanted = re.findall(r"\(NEEDED\).*\[(.+)\]", run("readelf", "--dynamic", str(program)))
     paths = dict(re.findall(r"^\s*(\S+) => (/\S+)", run("ldd", str(program)), re.MULTILINE))
-    # OpenSSL is loaded by name when it is needed.
-    named = set(re.findall(rb"(?<=\0)lib(?:crypto|ssl)\.so\.\d+(?=\0)", program.read_bytes()))
-    known = run("/sbin/ldconfig", "-p")
-    for soname in sorted(name.decode() for name in named):
-        wanted.append(soname)
-        paths[soname] = re.search(rf"\s{re.escape(soname)} .*=> (/\S+)", known).group(1)
     found = {}
     for soname in wanted:
         if soname.startswith("ld-linux"):

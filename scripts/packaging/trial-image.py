@@ -15,7 +15,7 @@ import sys
 from pathlib import Path
 
 from lab.campaign import exit_code
-from lab.network import Network, address
+from lab.network import Network
 from lab.waiting import check, expect
 from lab.workspace import Workspace, workspace
 
@@ -55,7 +55,9 @@ def main() -> None:
     check(first.run(*first.health).returncode != 0, "the health check passes without a node")
     with workspace("image") as space:
         first.start(space, "one")
-        second.start(space, "two", f"PINGD_JOIN={address(0)}", "PINGD_PING=1s")
+        expect("an invitation", lambda: first.run("pingctl", "invite").returncode == 0)
+        invitation = first.run("pingctl", "invite").stdout.strip()
+        second.start(space, "two", f"PINGD_JOIN={invitation}", "PINGD_PING=1s")
         expect("a pong", lambda: second.process.has_said("received msg: key=pong"))
         for container in both:
             check(container.run(*container.health).returncode == 0, "the health check fails")

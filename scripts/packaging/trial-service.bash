@@ -102,7 +102,6 @@ say "is back when its disk has room"
 # As docs/recipes/keys.md and the comments in the unit and in pingd.yaml have it.
 keys() { pingctl keys --output name; }
 (umask 077; echo "PINGD_KEY=$(pingctl keys generate)" > /etc/pingd/pingd.env)
-echo 'keyring: /var/lib/pingd/keyring' >> $settings
 sed -i 's|^data-dir:.*|data-dir: /var/lib/pingd|' $settings
 systemctl restart pingd || fail 'it does not start with a key in pingd.env'
 [[ -s /var/lib/pingd/keyring ]] || fail 'it makes no keyring from its key'
@@ -134,7 +133,6 @@ inbox=$(pingctl messages -o ndjson)
     fail "after a restore its messages are $inbox"
 [[ $(keys) == "$new" ]] || fail 'a restore takes its key'
 systemctl stop pingd
-sed -i '/^keyring:/d' $settings
 say "is restored from its backup"
 
 # refuses TEXT: whether --check-config fails, and says that.
@@ -240,7 +238,10 @@ pingd --name site --bind 127.0.0.1:7950 --http 127.0.0.1:8950 &> /srv/site.log &
 site=$!
 openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=site -addext subjectAltName=DNS:localhost \
     -keyout /etc/pingd/site.key -out /etc/pingd/site.crt 2> /dev/null
-chmod 644 /etc/pingd/site.key
+chgrp users /etc/pingd/site.key
+chmod 640 /etc/pingd/site.key
+echo SupplementaryGroups=users >> /run/systemd/system/pingd.service.d/keyring.conf
+systemctl daemon-reload
 cat >> $settings <<'TEXT'
 public-listen: [":80", "https://:443"]
 public-cert: /etc/pingd/site.crt

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationEssentials
+
 /// Base64 with the standard alphabet and padding (RFC 4648 §4), in which JSON and Serf carry bytes.
 package enum Base64 {
     private static let alphabet: StaticString =
@@ -68,37 +70,13 @@ package enum Base64 {
         }
     }
 
-    /// - Returns: `nil` for anything but what `encode` writes for some bytes.
+    /// `nil` for anything but digits of the standard alphabet with their padding.
     package static func decode(_ text: String) -> [UInt8]? { decode(digits: Array(text.utf8)) }
 
     package static func decode(digits: [UInt8]) -> [UInt8]? {
-        guard digits.count % 4 == 0 else { return nil }
-        let padded = digits.suffix(2).reversed().prefix { $0 == padding }.count
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(digits.count / 4 * 3)
-        var bits: UInt32 = 0
-        var held: UInt32 = 0
-        for digit in digits.dropLast(padded) {
-            guard let value = value(of: digit) else { return nil }
-            bits = bits << 6 | value
-            held += 6
-            guard held >= 8 else { continue }
-            held -= 8
-            bytes.append(UInt8(truncatingIfNeeded: bits >> held))
-            bits &= (1 << held) - 1
-        }
-        // The remaining bits must be zero, or two texts would stand for the same bytes.
-        return bits == 0 ? bytes : nil
-    }
-
-    private static func value(of digit: UInt8) -> UInt32? {
-        switch digit {
-        case UInt8(ascii: "A")...UInt8(ascii: "Z"): UInt32(digit) - 65
-        case UInt8(ascii: "a")...UInt8(ascii: "z"): UInt32(digit) - 71
-        case UInt8(ascii: "0")...UInt8(ascii: "9"): UInt32(digit) + 4
-        case UInt8(ascii: "+"): 62
-        case UInt8(ascii: "/"): 63
-        default: nil
-        }
+        // Foundation would accept `aa=a` and `====`.
+        let end: ArraySlice<UInt8> = digits.drop { $0 != padding }
+        guard end.count <= 2, end.allSatisfy({ $0 == padding }) else { return nil }
+        return Data(base64Encoded: Data(digits)).map { [UInt8]($0) }
     }
 }

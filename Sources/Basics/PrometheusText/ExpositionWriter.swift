@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Counting
+import TextForms
 
 /// Writes Prometheus's text format, version 0.0.4.
 ///
@@ -11,51 +12,84 @@ package struct ExpositionWriter: Sendable {
     /// The media type of the format.
     package static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
+    /// Room in a line for a suffix, the signs and a number.
+    private static let spareBytes: Int = 64
+
     package private(set) var bytes: [UInt8] = []
     /// The families so far: Prometheus refuses a page that has one twice.
     private var begun: Set<String> = []
-    private var name = ""
+    private var name: [UInt8] = []
     private var isSkipped = false
+    /// The bounds of the last histogram, and their labels; the next mostly has the same.
+    private var bounds: (values: [Double]?, labels: [LabelText]) = (nil, [])
 
     package init(capacity: Int = 0) { bytes.reserveCapacity(capacity) }
 
     /// Begins a family, whose values follow; a second one with the same name is left out.
     package mutating func begin(_ description: MetricDescription) {
-        name = description.name
-        isSkipped = !begun.insert(name).inserted
+        name = Array(description.name.utf8)
+        isSkipped = !begun.insert(description.name).inserted
         guard !isSkipped else { return }
-        put("# HELP \(name) \(Self.escaped(description.help))\n")
-        put("# TYPE \(name) \(description.kind.rawValue)\n")
+        bytes += "# HELP \(description.name) \(Self.escaped(description.help))\n".utf8
+        bytes += "# TYPE \(description.name) \(description.kind.rawValue)\n".utf8
     }
 
-    package mutating func sample(_ value: UInt64, _ labels: LabelText = .none) {
-        line("", labels.text, "\(value)")
+    /// The names of `more` must come after those of `labels`.
+    package mutating func sample(
+        _ value: UInt64,
+        _ labels: LabelText = .none,
+        _ more: LabelText = .none
+    ) {
+        line("", labels.bytes, more.bytes) { $0.put(digitsOf: value) }
     }
 
     package mutating func sample(_ value: Double, _ labels: LabelText = .none) {
-        line("", labels.text, Self.text(of: value))
+        line("", labels.bytes, value)
     }
 
     /// Writes the cumulative buckets, then the sum and the count.
     package mutating func sample(_ histogram: HistogramCounts, _ labels: LabelText = .none) {
-        let prefix = labels.text.isEmpty ? "" : labels.text + ","
-        var count: UInt64 = 0
-        for (index, bucket) in histogram.buckets.enumerated() {
-            count &+= bucket
-            let bounds = histogram.bounds.values
-            let bound = index < bounds.count ? bounds[index] : .infinity
-            line("_bucket", "\(prefix)le=\"\(Self.text(of: bound))\"", "\(count)")
+        if histogram.bounds.values != bounds.values {
+            let all: [Double] = histogram.bounds.values
+            bounds = (all, (all + [.infinity]).map { LabelText([("le", Self.text(of: $0))]) })
         }
-        line("_sum", labels.text, Self.text(of: histogram.sum))
-        line("_count", labels.text, "\(count)")
+        var count: UInt64 = 0
+        for (bucket, bound) in zip(histogram.buckets, bounds.labels) {
+            count &+= bucket
+            line("_bucket", labels.bytes, bound.bytes) { $0.put(digitsOf: count) }
+        }
+        line("_sum", labels.bytes, histogram.sum)
+        line("_count", labels.bytes, []) { $0.put(digitsOf: count) }
     }
 
-    private mutating func line(_ suffix: String, _ labels: String, _ value: String) {
+    private mutating func line(_ suffix: StaticString, _ labels: [UInt8], _ value: Double) {
+        line(suffix, labels, []) { line in Self.text(of: value).withBytes { line.put($0) } }
+    }
+
+    @inline(__always)
+    private mutating func line(
+        _ suffix: StaticString,
+        _ labels: [UInt8],
+        _ more: [UInt8],
+        value: (inout ShortText) -> Void
+    ) {
         guard !isSkipped else { return }
-        put("\(name)\(suffix)\(labels.isEmpty ? "" : "{\(labels)}") \(value)\n")
+        let capacity: Int = name.count + labels.count + more.count + Self.spareBytes
+        ShortText.append(to: &bytes, capacity: capacity) { [name] line in
+            line.put(name.span)
+            line.put(suffix)
+            if !labels.isEmpty || !more.isEmpty {
+                line.put("{")
+                line.put(labels.span)
+                if !labels.isEmpty, !more.isEmpty { line.put(",") }
+                line.put(more.span)
+                line.put("}")
+            }
+            line.put(" ")
+            value(&line)
+            line.put("\n")
+        }
     }
-
-    private mutating func put(_ text: String) { bytes.append(contentsOf: text.utf8) }
 
     /// A number that Go's `ParseFloat` reads, without a fraction if it is whole.
     static func text(of value: Double) -> String {
@@ -69,6 +103,9 @@ package struct ExpositionWriter: Sendable {
 
     /// Escapes backslashes and line feeds, and in values of labels also quotation marks.
     static func escaped(_ text: String, quotes: Bool = false) -> String {
+        guard text.utf8.contains(where: { $0 == 0x5C || $0 == 0x0A || $0 == 0x22 }) else {
+            return text
+        }
         var escaped = ""
         for scalar in text.unicodeScalars {
             switch scalar {
@@ -89,15 +126,32 @@ package struct LabelText: Hashable, Sendable {
     /// Most bytes of a value, so that values from outside cannot inflate the page.
     package static let valueBytes = 128
 
-    package let text: String
+    let bytes: [UInt8]
 
     package init(_ labels: [(String, String)]) {
-        var values: [String: String] = [:]
-        for (name, value) in labels { values[name] = Self.cut(value) }
-        text = values.sorted { $0.key < $1.key }
-            .map { "\($0)=\"\(ExpositionWriter.escaped($1, quotes: true))\"" }
-            .joined(separator: ",")
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(96)
+        // The sort is stable, so of equal names the last one is followed by another name.
+        let isSorted: Bool = labels.indices.dropFirst().allSatisfy {
+            labels[$0 - 1].0 <= labels[$0].0
+        }
+        let sorted: [(String, String)] = isSorted ? labels : labels.sorted { $0.0 < $1.0 }
+        for (index, (name, value)) in sorted.enumerated()
+        where index + 1 == sorted.count || sorted[index + 1].0 != name {
+            let text: String = ExpositionWriter.escaped(Self.cut(value), quotes: true)
+            let isFirst: Bool = bytes.isEmpty
+            ShortText.append(to: &bytes, capacity: name.utf8.count + text.utf8.count + 4) { label in
+                if !isFirst { label.put(",") }
+                name.withBytes { label.put($0) }
+                label.put("=\"")
+                text.withBytes { label.put($0) }
+                label.put("\"")
+            }
+        }
+        self.bytes = bytes
     }
+
+    package var text: String { String(decoding: bytes, as: UTF8.self) }
 
     package static let none = LabelText([])
 

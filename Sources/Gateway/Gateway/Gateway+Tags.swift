@@ -2,6 +2,7 @@
 
 import GatewayAPI
 package import GatewayCluster
+import GatewayDNS
 import GatewayRequests
 package import GatewayTraffic
 import JSONText

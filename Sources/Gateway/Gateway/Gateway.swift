@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Findings
-import GatewayCluster
+package import GatewayCluster
+import GatewayDNS
 import GatewayMessages
 package import GatewayRequests
 import GatewaySQS
@@ -36,8 +37,8 @@ package final class Gateway: Sendable {
 
     /// Checks the settings before anything starts: above all, other machines need a token.
     package static func validate(_ settings: GatewaySettings) throws(GatewayStartError) {
-        guard GatewaySettings.threadRange.contains(settings.threads) else {
-            throw .threadsOutOfRange(settings.threads)
+        if let threads = settings.threads, !GatewaySettings.threadRange.contains(threads) {
+            throw .threadsOutOfRange(threads)
         }
         for token in settings.tokens {
             guard !token.isEmpty else { throw .emptyToken }
@@ -90,9 +91,7 @@ package final class Gateway: Sendable {
         _ address: SocketAddress,
         _ settings: GatewaySettings
     ) throws(GatewayStartError) {
-        let knowsClients =
-            !settings.tokens.isEmpty || settings.identity?.asksForCertificates == true
-        guard address.isLoopback || knowsClients || settings.insecure else {
+        guard address.isLoopback || settings.knowsClients || settings.insecure else {
             throw .openBindWithoutToken("\(address)")
         }
     }
@@ -174,7 +173,8 @@ package final class Gateway: Sendable {
         // A listener without TLS goes on without it, so client certificates do not protect it.
         if !server.speaksTLS { settings.identity = nil }
         try Self.validate(settings)
-        core.admission.replace(with: AccessPolicy(settings, isUnix: core.settings.isUnix))
+        settings.listen = core.settings.listen
+        core.admission.replace(with: AccessPolicy(settings))
         core.node?.traffic.proxyAdmission.replace(with: AccessPolicy(forApplicationsOf: settings))
         core.node?.sqs.admission.replace(with: AccessPolicy(forSQSOf: settings))
         core.history.keep(settings.retention)
@@ -187,6 +187,9 @@ package final class Gateway: Sendable {
         get { core.node?.reloadState ?? ReloadState() }
         set { core.node?.reloadState = newValue }
     }
+
+    /// Adds a change to the node's history.
+    package func record(_ change: NodeChange) { core.node?.access.record(change) }
 
     /// Runs `work` between the changes that clients and members make to the keyring.
     package func betweenKeyChanges<Value: Sendable>(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayCluster
+import GatewayDNS
 import GatewayHealth
 import GatewayMessages
 package import GatewayRequests
@@ -22,7 +23,7 @@ package final class GatewayCore: ObserverDelegate {
     /// Routes about the node itself never wait for its start: they tell why it does not join.
     private static let pathsAboutMembers: [String] = [
         "/members", "/nodes/", "/owner", "/services", "/sd/", "/queues", "/jobs/", "/keys",
-        "/coordinates", "/rtt", "/traffic",
+        "/coordinates", "/rtt", "/traffic", "/requests",
     ]
 
     let settings: GatewaySettings
@@ -61,7 +62,7 @@ package final class GatewayCore: ObserverDelegate {
             startup: parts.startup
         )
         admission = AccessControl(
-            AccessPolicy(settings, isUnix: settings.isUnix),
+            AccessPolicy(settings),
             RefusedTokens(logger: logger),
             prompt: DashboardPage.tokenPrompt
         )
@@ -83,8 +84,8 @@ package final class GatewayCore: ObserverDelegate {
         DiscoveryRoute(roster: roster, server: server).add(to: &routes)
         OwnerRoute(roster: roster, server: server).add(to: &routes)
         ServicesRoute(roster: roster).add(to: &routes)
-        HistoryRoute(roster: roster, history: history).add(to: &routes)
-        EventsRoute(feed: feed).add(to: &routes)
+        HistoryRoute(roster: roster, history: history, access: access).add(to: &routes)
+        EventsRoute(feed: feed, admission: admission).add(to: &routes)
         HealthRoute(roster: roster, access: access, feed: feed, server: server).add(to: &routes)
         DashboardRoute().add(to: &routes)
         DescriptionRoute().add(to: &routes)

@@ -35,6 +35,7 @@ struct GatewayListener: Sendable {
             case .passed(let number): .passed(number)
             }
         settings.store = core.sockets
+        settings.asksForUsers = role != .visitors && core.settings.asksForUsers(at: listen)
         if isPlain { settings.identity = nil }
         // The API keeps threads of its own, so that it answers while visitors keep these busy.
         if role != .api, role != .sqs { settings.loops = core.node?.access.node.loops ?? [] }
@@ -46,10 +47,7 @@ struct GatewayListener: Sendable {
         name = role == .visitors ? "public \(isPlain ? "HTTP" : "HTTPS")" : role.name
         let isFirst: Bool = core.server.server == nil
         core.server.add(server)
-        if isFirst {
-            settings.address.place.map(core.sockets.noteAPI)
-            core.start(on: server)
-        }
+        if isFirst { core.start(on: server) }
         if role == .visitors { core.node?.traffic.showCertificates(at: server) }
     }
 
@@ -70,7 +68,7 @@ struct GatewayListener: Sendable {
         _ traffic: TrafficFeature?
     ) -> ServerSettings {
         var settings = ServerSettings(address: .passed(-1))
-        settings.threads = gateway.threads
+        settings.threads = gateway.threads ?? 1
         settings.longestReply = GatewaySettings.longestWait
         if role == .visitors, let traffic {
             traffic.adapt(&settings, beside: gateway)

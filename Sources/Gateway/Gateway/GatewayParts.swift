@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayCluster
+package import GatewayDNS
 package import GatewayMessages
 package import GatewayTraffic
 package import Journal
@@ -39,6 +40,9 @@ package struct GatewayHooks: Sendable {
     ///
     /// It may block its thread. `nil` when the program has no keyring file.
     package var saveKeys: (@Sendable ([[UInt8]]) -> String?)?
+
+    /// Returns the absolute path of the file from which the node has its keys, if there is one.
+    package var keyFile: @Sendable () -> String? = { nil }
 
     /// The journal of a node with a data directory.
     package var journal: JournalStore?

@@ -73,7 +73,6 @@ extension Participant {
     /// message looks like one sent best effort, so the receiver would not filter out the copies
     /// that other members gossip to it.
     private mutating func gossipPacket(budget: Int) -> [UInt8]? {
-        if numbers != nil { return shorthandPacket(nil, budget: budget) }
         let messages = dequeueBroadcasts(
             budget: budget,
             atMost: Compound.maximumParts,
@@ -159,7 +158,6 @@ extension Participant {
         let space =
             packetSpace(checksum: checksum) - Compound.headerBytes - Compound.partOverheadBytes
             - message.count
-        if numbers != nil { return shorthandPacket(message, budget: space) ?? message }
         let broadcasts = dequeueBroadcasts(
             budget: space,
             atMost: Compound.maximumParts - 1,

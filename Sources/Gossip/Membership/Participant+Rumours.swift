@@ -8,48 +8,20 @@ extension Participant {
     // MARK: Alive
 
     /// Handles a gossiped alive message, whose source address must be allowed too (protocol §15.4).
-    mutating func receiveAlive(
-        _ message: Alive,
-        sharing shared: Announcement? = nil,
-        from source: Endpoint,
-        at now: Instant
-    ) {
+    mutating func receiveAlive(_ message: Alive, from source: Endpoint, at now: Instant) {
         guard settings.allows(source.address) else {
             statistics.droppedAddressNotAllowed += 1
             return
         }
-        applyAlive(message, sharing: shared, at: now)
+        applyAlive(message, at: now)
     }
 
     /// Applies an alive message, gossiped or from a push/pull (protocol §8.1).
-    ///
-    /// `shared` is the announcement that `message` is part of, if the table may keep it instead of
-    /// a copy.
-    mutating func applyAlive(
-        _ message: Alive,
-        sharing shared: Announcement? = nil,
-        at now: Instant
-    ) {
-        let endpoint = resolved(message.endpoint)
-        guard endpoint == message.endpoint else {
-            var message = message
-            message.endpoint = endpoint
-            return applyResolvedAlive(message, sharing: nil, at: now)
-        }
-        applyResolvedAlive(message, sharing: shared, at: now)
-    }
-
-    private mutating func applyResolvedAlive(
-        _ message: Alive,
-        sharing shared: Announcement?,
-        at now: Instant
-    ) {
+    mutating func applyAlive(_ message: Alive, at now: Instant) {
+        var message = message
+        message.endpoint = resolved(message.endpoint)
         guard isUsable(message), applicationAccepts(message, at: now) else { return }
-        let found = shared.map { table.slot(of: $0) } ?? table.slot(of: message.node)
-        guard let slot = found else {
-            addMember(message, sharing: shared, at: now)
-            return
-        }
+        guard let slot = table.slot(of: message.node) else { return addMember(message, at: now) }
         if slot == MemberTable.localSlot { noteOwner(message.endpoint, message.incarnation) }
         let known = table[slot]
         var takesOver = false
@@ -66,7 +38,7 @@ extension Participant {
             applyAliveAboutSelf(message, takesOver: takesOver)
         } else if takesOver || message.incarnation > known.incarnation {
             guard isBelievable(message, known: known.incarnation, at: now) else { return }
-            markAlive(shared ?? Announcement(message), in: slot, at: now)
+            markAlive(Announcement(message), in: slot, at: now)
         } else {
             repeatAccusation(against: known)
         }
@@ -76,11 +48,7 @@ extension Participant {
     ///
     /// A newcomer without all six version bytes is ignored: its entry would make every push/pull
     /// of this node fail (protocol §7).
-    private mutating func addMember(
-        _ message: Alive,
-        sharing shared: Announcement?,
-        at now: Instant
-    ) {
+    private mutating func addMember(_ message: Alive, at now: Instant) {
         guard isAllowed(message) else { return }
         guard message.versions.isComplete else {
             statistics.droppedUnusableAlive += 1
@@ -91,7 +59,7 @@ extension Participant {
             return
         }
         guard isBelievable(message, known: nil, at: now) else { return }
-        let announcement = shared ?? Announcement(message)
+        let announcement = Announcement(message)
         let newcomer = Member(announcement, incarnation: 0, state: .dead, since: now)
         let slot = table.insert(newcomer)
         order.insert(slot, using: &random)

@@ -81,8 +81,6 @@ package struct Participant: Sendable {
     var outputs: [Output] = []
     private var lastSequenceNumber: SequenceNumber = 0
     private var streamsOpened: UInt64 = 0
-    /// Set in large simulations: packets name announcements by number (see `Shorthand`).
-    var numbers: AnnouncementNumbers?
 
     /// Creates a participant that knows only itself; nothing happens until `start(at:)`.
     package init(
@@ -92,11 +90,9 @@ package struct Participant: Sendable {
         incarnation: Incarnation = 1,
         settings: MembershipSettings,
         seed: UInt64,
-        numbers: AnnouncementNumbers? = nil,
         at now: Instant
     ) {
         self.name = name
-        self.numbers = numbers
         self.settings = settings
         self.incarnation = incarnation
         versions = settings.versions
@@ -108,7 +104,7 @@ package struct Participant: Sendable {
             versions: versions
         )
         let local = Member(
-            Announcement(alive, number: self.numbers?.next() ?? 0),
+            Announcement(alive),
             incarnation: incarnation,
             state: .alive,
             since: now
@@ -233,7 +229,7 @@ extension Participant {
         var alive = announcement()
         change(&alive)
         alive.incarnation = incarnation
-        let announcement = Announcement(alive, number: numbers?.next() ?? 0)
+        let announcement = Announcement(alive)
         table.update(MemberTable.localSlot) { local in
             local.announcement = announcement
             local.incarnation = announcement.alive.incarnation
@@ -276,6 +272,13 @@ extension Participant {
 // MARK: - Invariants
 
 extension Participant {
+    /// For simulators: adds members without reporting them; call it before `start(at:)`.
+    package mutating func adopt(_ members: [Member]) {
+        for member in members where table.slot(of: member.announcement) == nil {
+            order.insert(table.insert(member), using: &random)
+        }
+    }
+
     /// Traps if something does not hold that must hold between any two calls.
     ///
     /// For simulators: it looks at the whole table, which is too slow for each packet of a running

@@ -9,8 +9,8 @@ import Serf
 /// first must lose nothing: senders wait for it, and durable messages are kept. So this type alone
 /// decides which of the two a member is, for messages, calls, requests, jobs and the verdict.
 ///
-/// The tag can be missing: gossip may bring the leave first, the operator's tags may fill the room,
-/// and releases up to 0.6.0 often omit it. A pingd node without the tag counts as stopped, and so
+/// The tag can be missing: gossip may bring the leave first, or the operator's tags may fill the
+/// room. A pingd node without the tag counts as stopped, and so
 /// does a member with lanes whose metadata is too full to say what it is. That mistake costs a
 /// sender some seconds, and the opposite one would lose messages.
 package enum MemberEnding: String, Sendable {

@@ -29,22 +29,7 @@ package enum ContentHash {
     ) -> [UInt8] {
         var digest = [UInt8](repeating: 0, count: bytes)
         let isDone: Bool = hash(content, content.count, &digest) == 1
-        // Fails only without memory or the library. A random digest is taken for no other.
-        guard isDone else { return digest.map { _ in .random(in: 0...255) } }
+        precondition(isDone, "OpenSSL has no memory for a digest")
         return digest
-    }
-}
-
-/// The library of the system that encrypts and hashes: OpenSSL 3.
-package enum CryptographicLibrary {
-    /// Loads the library, unless it is loaded; returns a sentence without a full stop if that
-    /// fails.
-    ///
-    /// Ask before the first key is used: without the library nothing can be encrypted.
-    package static var problem: String? {
-        copenssl_crypto_problem().map { reason in
-            "cannot load OpenSSL 3, which encrypts: \(String(cString: reason)); install the "
-                + "package libssl3"
-        }
     }
 }

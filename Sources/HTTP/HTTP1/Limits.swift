@@ -22,7 +22,7 @@ package struct HTTPLimits: Equatable, Sendable {
     package var fieldBytes = 16 * 1024
     /// Bytes of a body without the framing of its chunks; above that 413.
     package var bodyBytes = 1024 * 1024
-    /// Bytes of the bodies above 64 KiB that one thread reads at once; above that 503.
+    /// Bytes of the bodies above 64 KiB that a server reads at once; above that 503.
     package var arrivingBytes: Int = .max
     /// Bytes of a chunk-size line with its extensions; above that 400.
     package var chunkLineBytes = 256

@@ -5,8 +5,8 @@ package import Reactor
 /// Divides the addresses of a host name among the servers that they stand for.
 ///
 /// Each server has a slot, which it keeps for as long as the name has its address. A new address
-/// takes the lowest free slot. So a server that has moved stays in its slot, and no slot is free in
-/// between.
+/// takes a slot that the same answer has freed, or else the lowest free one. So a server that has
+/// moved stays in its slot, and no slot is free in between.
 ///
 /// DNS does not tell which IPv6 address belongs to which IPv4 address. So IPv4 counts the servers,
 /// and each gets a part of the IPv6 addresses to fall back on.
@@ -28,9 +28,11 @@ package struct AddressSlots: Equatable, Sendable {
         let four: [SocketAddress] = sorted.filter { if case .ipv4 = $0 { true } else { false } }
         let counted = Array((four.isEmpty ? sorted : four).prefix(isOneHost ? 1 : .max))
         let named = Set<SocketAddress>(counted)
+        let used: [Int] = servers.keys.sorted()
         servers = servers.filter { named.contains($0.value) }
         let kept = Set<SocketAddress>(servers.values)
-        let free: [Int] = (0..<Self.limit).filter { servers[$0] == nil }
+        let unused: [Int] = (0..<Self.limit).filter { !used.contains($0) }
+        let free: [Int] = used.filter { servers[$0] == nil } + unused
         for (slot, address) in zip(free, counted.filter { !kept.contains($0) }) {
             servers[slot] = address
         }

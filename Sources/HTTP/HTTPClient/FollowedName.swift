@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import DequeModule
 import Determinism
 import Reactor
 import Synchronization
@@ -21,14 +20,16 @@ final class FollowedName: Sendable {
 
     /// The longest time between two lookups of a name that a service follows.
     private static let period: Duration = .seconds(1)
+    /// The most addresses that are read of one answer.
+    private static let addressLimit: Int = 1_024
 
     let host: String
-    private let resolver: UpstreamResolver
+    private let resolver: Resolver
     /// Keeps the timers.
     private let remote: LoopRemote
     private let state: Mutex<State>
 
-    init(_ host: String, by resolver: UpstreamResolver, on remote: LoopRemote) {
+    init(_ host: String, by resolver: Resolver, on remote: LoopRemote) {
         self.host = host
         self.resolver = resolver
         self.remote = remote
@@ -44,6 +45,8 @@ final class FollowedName: Sendable {
             state.observers.append(Observer(addresses: addresses))
         }
     }
+
+    func noteRefusal(in slot: Int?) { state.withLock { $0.lookups.noteRefusal(in: slot) } }
 
     /// Looks the name up from now on, also while no connection needs that.
     func follow() {
@@ -82,8 +85,14 @@ final class FollowedName: Sendable {
             state.lookups.begin(at: now)
         }
         run(at: now + NameLookups.patience) { if $0.lookups.running == now { $0.notify() } }
-        resolver.resolve(host) { [weak self] result in
-            self?.state.withLock { $0.lookups.end(with: result, at: MonotonicClock.now) }
+        resolver.resolve(host, port: 0, atMost: Self.addressLimit) { [weak self, host] result in
+            var isGone: Bool = false
+            if case .failure(let failure) = result, failure.isUnknownName {
+                isGone = HostLookup.isDenied(host)
+            }
+            self?.state.withLock {
+                $0.lookups.end(with: result, isGone: isGone, at: MonotonicClock.now)
+            }
             self?.notify()
         }
     }
@@ -96,74 +105,5 @@ final class FollowedName: Sendable {
         remote.post { [weak self] loop in
             loop.schedule(at: time) { [weak self] in self.map(job) }
         }
-    }
-}
-
-/// Runs the system's resolver, which blocks, on threads of its own.
-///
-/// A lookup that finds all threads busy starts another, so a name that hangs delays no other name.
-final class UpstreamResolver: Sendable {
-    typealias Completion = @Sendable (Result<[SocketAddress], HostLookup.Failure>) -> Void
-
-    private struct State: Sendable {
-        var all: [LoopRemote]
-        var idle: [LoopRemote]
-        var waiting: Deque<(host: String, completion: Completion)> = []
-        var isStopped: Bool = false
-    }
-
-    /// The most lookups at once; further ones wait.
-    private static let threadLimit: Int = 64
-    /// The most addresses that are read of one answer.
-    private static let addressLimit: Int = 1_024
-
-    private let state: Mutex<State>
-
-    init() throws(Errno) {
-        let first: LoopRemote = try Self.startThread()
-        state = Mutex(State(all: [first], idle: [first]))
-    }
-
-    private static func startThread() throws(Errno) -> LoopRemote {
-        try LoopThread.start(name: "upstream-dns") { _ in }
-    }
-
-    /// `completion` runs on one of the threads; the addresses have the port 0.
-    func resolve(_ host: String, _ completion: @escaping Completion) {
-        let thread: LoopRemote? = state.withLock { state in
-            state.waiting.append((host, completion))
-            if let idle = state.idle.popLast() { return idle }
-            guard !state.isStopped, state.all.count < Self.threadLimit,
-                let added = try? Self.startThread()
-            else { return nil }
-            state.all.append(added)
-            return added
-        }
-        thread?.post { [self] in work(on: $0.remote) }
-    }
-
-    private func work(on thread: LoopRemote) {
-        while let (host, completion) = next(for: thread) {
-            completion(
-                Result { () throws(HostLookup.Failure) in
-                    try HostLookup.addresses(of: host, port: 0, atMost: Self.addressLimit)
-                }
-            )
-        }
-    }
-
-    private func next(for thread: LoopRemote) -> (host: String, completion: Completion)? {
-        state.withLock { state in
-            if state.waiting.isEmpty { state.idle.append(thread) }
-            return state.waiting.popFirst()
-        }
-    }
-
-    func stop() {
-        let all: [LoopRemote] = state.withLock { state in
-            state.isStopped = true
-            return state.all
-        }
-        for thread in all { thread.post { $0.stop() } }
     }
 }

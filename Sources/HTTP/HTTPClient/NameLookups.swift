@@ -26,6 +26,10 @@ struct NameLookups: Sendable {
     static let interval: Duration = .milliseconds(200)
     /// How long a connection waits for a lookup, if it may take the known addresses instead.
     static let patience: Duration = .milliseconds(500)
+    /// A resolver that takes longer is not Docker's, whose addresses change hands within a second.
+    private static let nearTime: Duration = .milliseconds(25)
+    /// So many such lookups in a row are no accident of a busy machine.
+    private static let distantLookups: Int = 3
     /// Lookups that may follow each other at once.
     private static let burst: Int = 5
     /// How long the resolver may be silent before the operator is told.
@@ -33,11 +37,14 @@ struct NameLookups: Sendable {
 
     private let isOneHost: Bool
     private(set) var slots = AddressSlots()
+    private var rotation = AnswerRotation()
     /// The start of the lookup that is under way.
     private(set) var running: Instant?
     private(set) var last: Ended?
     /// The start of the first lookup since the resolver's last answer.
     private var silentSince: Instant?
+    /// The latest lookups that have found addresses after more than `nearTime`.
+    private var lateLookups: Int = 0
     /// When the lookups so far would have ended at one in each `interval`.
     private var paidUntil: Instant?
 
@@ -55,22 +62,26 @@ struct NameLookups: Sendable {
     }
 
     /// A name that is gone loses its addresses; a resolver that fails leaves them as they are.
-    mutating func end(with result: Result<[SocketAddress], HostLookup.Failure>, at now: Instant) {
+    mutating func end(with result: Resolver.Answer, isGone: Bool, at now: Instant) {
         guard let start = running.take() else { return }
         switch result {
         case .success(let found):
             last = Ended(start: start, end: now, failure: nil)
-            slots.assign(found, isOneHost: isOneHost)
+            lateLookups = now - start > Self.nearTime ? lateLookups + 1 : 0
+            slots.assign(rotation.steady(found, at: now), isOneHost: isOneHost)
         case .failure(let failure):
             last = Ended(start: start, end: now, failure: failure)
-            guard failure.isUnknownName else { return }
-            slots.assign([])
+            guard isGone else { return }
+            slots.assign(rotation.steady([], at: now))
         }
         silentSince = nil
     }
 
+    mutating func noteRefusal(in slot: Int?) { rotation.distrust(slots.addresses(in: slot)) }
+
     /// Whether it is of no use to wait for a lookup.
     func isSlow(at now: Instant) -> Bool {
+        if lateLookups >= Self.distantLookups { return true }
         if let running, running + Self.patience <= now { return true }
         return last.map { $0.failure != nil || $0.start + Self.patience <= $0.end } == true
     }

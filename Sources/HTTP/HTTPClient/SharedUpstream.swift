@@ -89,7 +89,7 @@ final class SharedUpstream: Sendable {
                 guard !state.queue.contains(where: { $0 === loop }) else { return false }
                 state.queue.append(loop)
                 for other in state.loops where other !== loop {
-                    post(to: other) { $0.closeUnused() }
+                    post(to: other) { $0.giveUnused() }
                 }
                 return false
             }
@@ -118,18 +118,23 @@ final class SharedUpstream: Sendable {
         }
     }
 
-    /// Whether a connection that has become free on `loop` must close, for the turn of another.
-    func isWantedElsewhere(than loop: LoopRemote, whichWaits waits: Bool) -> Bool {
-        guard settings.connections != .max else { return false }
+    /// The loop that gets a connection which has become free on `loop`; `nil` if it stays there.
+    ///
+    /// That loop leaves the queue, and joins its end if it needs another connection.
+    func nextUser(after loop: LoopRemote, whichWaits waits: Bool) -> LoopRemote? {
+        guard settings.connections != .max else { return nil }
         return state.withLock { state in
             guard waits, state.queue.first === loop else {
-                return state.queue.contains { $0 !== loop }
+                return state.queue.firstIndex { $0 !== loop }.map { state.queue.remove(at: $0) }
             }
             state.queue.append(state.queue.removeFirst())
             serveNext(state)
-            return false
+            return nil
         }
     }
+
+    /// Counts a connection once more, while its descriptor is on the way to another loop.
+    func reserveForHandover() { state.withLock { $0.statistics.open += 1 } }
 
     private func serveNext(_ state: State) {
         guard state.statistics.open < settings.connections, let next = state.queue.first else {

@@ -56,6 +56,8 @@ package protocol UpstreamListener: AnyObject {
     func upstreamEnded(trailers: HeaderFields)
     /// A last call; `isInHead` if a part of a head has come.
     func upstreamFailed(_ error: UpstreamError, isInHead: Bool)
+    /// Passes the head on, so that it leaves together with the next piece.
+    func releaseHead()
     /// Follows the calls that have come together, unless one was the last.
     func flush()
 }

@@ -127,7 +127,9 @@ package final class UpstreamAddresses: Sendable {
 
     /// Notes that no address has accepted a connection.
     package func noteRefusal() {
-        if hasName { change { $0.trust.noteRefusal(at: MonotonicClock.now) } }
+        guard let name else { return }
+        name.noteRefusal(in: slot)
+        change { $0.trust.noteRefusal(at: MonotonicClock.now) }
     }
 
     /// Notes that the server has closed a connection without announcing that.

@@ -167,6 +167,8 @@ package struct UpstreamSettings: Sendable, Equatable {
     ///
     /// When it is full, the client stops reading, which makes the upstream wait.
     package var window = 512 * 1024
+    /// Whether a `ReadAhead` narrows the window of long responses, which must then be consumed.
+    package var followsPace: Bool = false
 
     /// Most bytes of a piece of a response's body; at least 16 KiB.
     ///

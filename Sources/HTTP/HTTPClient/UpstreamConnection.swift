@@ -23,6 +23,8 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         var untaken: Int = 0
         /// Bytes of the response's body that were delivered and not consumed.
         var unconsumed: Int = 0
+        /// `nil` for a response that its listener may want whole.
+        var readAhead: ReadAhead?
     }
 
     private let socket: StreamSocket
@@ -32,7 +34,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     private let machine: ClientConnection
     private var current = Current()
     private let tls: TLSStream?
-    let start: Instant
+    private(set) var start: Instant
     /// When the connection has last received a complete response.
     private var servedAt: Instant?
     private(set) var login: ConnectionLogin = .absent
@@ -47,6 +49,10 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
 
     /// From this size on, content is read in the pieces that the listener passes on.
     private static let leastPiece = 16 * 1024
+    /// The least that a read takes, which is what `TLSStream` needs.
+    private static let leastRead: Int = 20 << 10
+    /// A body of up to this size is read whole, whatever its client does.
+    private static let shortBytes: Int = 64 << 10
     /// Most bytes written in one turn, so that other connections get theirs.
     private static let bytesPerTurn = 1024 * 1024
 
@@ -64,6 +70,20 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         if purpose == .proxy { window = NarrowWindow(of: self.socket) }
         machine = ClientConnection(limits: upstream.shared.settings.limits, at: upstream.loop.now)
     }
+
+    /// Takes the idle connection of another loop.
+    convenience init(
+        adopting socket: consuming StreamSocket,
+        from start: Instant,
+        upstream: UpstreamPool
+    ) {
+        self.init(socket, nil, for: .proxy, upstream: upstream)
+        (self.start, servedAt) = (start, now)
+        scheduleEndOfTurn()
+    }
+
+    /// Another descriptor of the socket, for that initialiser; `nil` with TLS.
+    func sharedSocket() -> StreamSocket? { tls == nil ? try? socket.shared() : nil }
 
     private var now: Instant { upstream.loop.now }
 
@@ -108,6 +128,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
 
     func consume(_ count: Int) {
         current.unconsumed -= min(max(0, count), current.unconsumed)
+        current.readAhead?.noteTaken(count, at: now)
         scheduleEndOfTurn()
     }
 
@@ -204,7 +225,11 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     }
 
     private func read() {
-        let buffer: UnsafeMutableRawBufferPointer = upstream.buffer
+        var buffer: UnsafeMutableRawBufferPointer = upstream.buffer
+        if !ResponseMemory.shared.isPlenty {
+            let room: Int = (current.readAhead?.window() ?? 0) - current.unconsumed
+            buffer = .init(rebasing: buffer.prefix(max(Self.leastRead, room)))
+        }
         do throws(Errno) {
             guard machine.contentAhead >= Self.leastPiece, tls == nil else {
                 _ = try read(into: buffer)
@@ -243,6 +268,11 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
         }
         if current.isLogin, let request = current.request { login.note(head, to: request) }
         current.hasHead = true
+        if body?.count ?? .max > Self.shortBytes, purpose == .proxy,
+            upstream.shared.settings.followsPace
+        {
+            current.readAhead = ReadAhead()
+        }
         listenerWithNews()?.upstreamSent(head, body: body)
     }
 
@@ -324,6 +354,7 @@ final class UpstreamConnection: Transport, ReadinessHandler, DeadlineHandler, Tu
     private var isHeldBack: Bool {
         current.unconsumed > 0
             && (current.unconsumed >= upstream.shared.settings.window
+                || current.unconsumed >= current.readAhead?.window() ?? .max
                 || current.listener?.takesDirectContent == true)
     }
 

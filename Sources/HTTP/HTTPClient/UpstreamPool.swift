@@ -281,13 +281,45 @@ final class UpstreamPool {
             logins.updateValue(connection, forKey: owner)?.close()
         } else if !trust.reuses {
             tryOut(connection)
-        } else if shared.isWantedElsewhere(than: loop.remote, whichWaits: !waiting.isEmpty) {
-            connection.close()
-        } else if waiting.isEmpty {
-            idle.append(connection)
-            shared.idle.add(1, ordering: .relaxed)
+        } else if let next = shared.nextUser(after: loop.remote, whichWaits: !waiting.isEmpty) {
+            give(connection, to: next)
         } else {
-            waiting.removeFirst().move(to: connection)
+            use(connection)
+        }
+    }
+
+    private func use(_ connection: UpstreamConnection) {
+        guard waiting.isEmpty else { return waiting.removeFirst().move(to: connection) }
+        idle.append(connection)
+        shared.idle.add(1, ordering: .relaxed)
+    }
+
+    /// Moves a free connection to another loop; one with TLS closes, to make room for a new one.
+    private func give(_ connection: UpstreamConnection, to next: LoopRemote) {
+        guard let socket = connection.sharedSocket() else {
+            connection.close()
+            return shared.post(to: next) { $0.serve() }
+        }
+        shared.reserveForHandover()
+        connection.close()
+        shared.post(to: next) { [handover = Handover(socket), start = connection.start] in
+            if let socket = handover.take() { $0.adopt(socket, from: start) }
+        }
+    }
+
+    private func adopt(_ socket: consuming StreamSocket, from start: Instant) {
+        let connection = UpstreamConnection(adopting: socket, from: start, upstream: self)
+        connections[ObjectIdentifier(connection)] = connection
+        if start < lossTime { connection.close() } else { use(connection) }
+        serve()
+    }
+
+    /// Gives idle connections to the loops that wait for one.
+    func giveUnused() {
+        while let connection = idle.last,
+            let next = shared.nextUser(after: loop.remote, whichWaits: false)
+        {
+            give(connection, to: next)
         }
     }
 
@@ -310,8 +342,8 @@ final class UpstreamPool {
         if !trust.reuses { loop.atEndOfTurn { self.closeUnused() } }
     }
 
-    /// Closes the connections that no login needs, so that another loop can make one.
-    func closeUnused() { for connection in idle { connection.close() } }
+    /// Closes the connections that no login needs.
+    private func closeUnused() { for connection in idle { connection.close() } }
 
     func closeIdle() {
         for connection in idle + logins.values { connection.close() }

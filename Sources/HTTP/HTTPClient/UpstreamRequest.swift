@@ -74,6 +74,7 @@ final class RemoteRequest: UpstreamListener {
     }
     func upstreamSent(_ content: borrowing Span<UInt8>) { listener.upstreamSent(content) }
     func upstreamPassed(_ count: Int) {}
+    func releaseHead() {}
     func flush() {}
 
     func upstreamEnded(trailers: HeaderFields) {

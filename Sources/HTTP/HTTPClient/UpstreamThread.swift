@@ -11,14 +11,12 @@ package final class UpstreamThread: Sendable {
     private struct State: Sendable {
         var remote: LoopRemote?
         var ownsLoop: Bool = true
-        var resolver: UpstreamResolver?
+        let resolver = Resolver()
         var names: [String: WeakName] = [:]
 
-        mutating func name(_ host: String, on remote: LoopRemote) throws(Errno) -> FollowedName {
+        mutating func name(_ host: String, on remote: LoopRemote) -> FollowedName {
             if let known = names[host]?.name { return known }
-            let running: UpstreamResolver = if let resolver { resolver } else { try .init() }
-            resolver = running
-            let name = FollowedName(host, by: running, on: remote)
+            let name = FollowedName(host, by: resolver, on: remote)
             names = names.filter { $0.value.name != nil }
             names[host] = WeakName(name: name)
             return name
@@ -57,7 +55,7 @@ package final class UpstreamThread: Sendable {
                 }
             state.remote = remote
             guard hasName, let host = settings.address.server?.host else { return (remote, nil) }
-            return (remote, try state.name(host.lowercased(), on: remote))
+            return (remote, state.name(host.lowercased(), on: remote))
         }
         return UpstreamClient(SharedUpstream(settings, name: name), on: self, remote)
     }
@@ -70,7 +68,6 @@ package final class UpstreamThread: Sendable {
     /// Stops all clients and the thread, in the background.
     package func stop() {
         let present: State = state.withLock { $0 }
-        present.resolver?.stop()
         present.remote?.post { loop in
             loop.guest(UpstreamPools.self)?.loopEnds()
             if present.ownsLoop { loop.stop() }

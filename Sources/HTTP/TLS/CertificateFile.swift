@@ -7,15 +7,12 @@ import Glibc
 /// pingd reads one for each setting like `--http-tls-cert`.
 package struct CertificateFile: Equatable, Sendable {
     package let path: String
-    /// The content as UTF-8, without a byte-order mark.
+    /// The bytes of the file; OpenSSL skips a byte-order mark.
     let text: [UInt8]
-    /// Whether every user of the machine may read or change the file.
-    package let isOpenToAll: Bool
 
-    package init(path: String, text: [UInt8], isOpenToAll: Bool = false) {
+    package init(path: String, text: [UInt8]) {
         self.path = path
         self.text = text
-        self.isOpenToAll = isOpenToAll
     }
 
     /// Removes the indentation of PEM, which a copy out of YAML has and OpenSSL refuses.
@@ -43,8 +40,7 @@ package struct CertificateFile: Equatable, Sendable {
 
 /// Why a file cannot be used for TLS; `description` is one sentence without a full stop.
 package enum CertificateError: Error, Equatable, Sendable {
-    /// OpenSSL is not installed; the loader says why.
-    case noLibrary(String)
+    case noMemory
     case noCertificate(String)
     case brokenCertificate(String)
     case noKey(String)
@@ -57,6 +53,7 @@ package enum CertificateError: Error, Equatable, Sendable {
     case noAuthority(String)
     case binary(String, isKey: Bool)
     case pkcs12(String)
+    case notUTF8(String)
     /// OpenSSL refuses the certificate or the key.
     case refused(String, words: String)
 }
@@ -64,8 +61,7 @@ package enum CertificateError: Error, Equatable, Sendable {
 extension CertificateError: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .noLibrary(let words):
-            "cannot load OpenSSL 3, which speaks TLS: \(words); install the package libssl3"
+        case .noMemory: "OpenSSL has no memory for TLS"
         case .noCertificate(let file):
             "\(file) has no certificate; a certificate begins with -----BEGIN CERTIFICATE-----"
         case .brokenCertificate(let file): "a certificate in \(file) is damaged; copy it again"
@@ -89,6 +85,7 @@ extension CertificateError: CustomStringConvertible {
         case .pkcs12(let file):
             "\(file) is in PKCS #12; convert it to PEM with: openssl pkcs12 -noenc -in \(file) "
                 + "-out NEW"
+        case .notUTF8(let file): "\(file) is not UTF-8; save the file in UTF-8"
         case .refused(let file, let words): "OpenSSL refuses the certificate in \(file): \(words)"
         }
     }

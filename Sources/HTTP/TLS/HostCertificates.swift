@@ -130,7 +130,6 @@ extension CertificateFile {
 
     package var contents: Contents {
         guard text.firstRange(of: "-----BEGIN ".utf8) != nil else { return .noCertificate }
-        guard copenssl_tls_problem() == nil else { return .damaged }
         var hosts: [String] = []
         let count: Int32 = withUnsafeMutablePointer(to: &hosts) { list in
             withText { copenssl_hosts_in($0, { appendName($0, to: $1) }, list) }

@@ -32,7 +32,6 @@ package final class ServerIdentity: Sendable {
     ///
     /// Without `now`, the dates are not checked.
     package init(_ files: ServerFiles, at now: Int64?) throws(CertificateError) {
-        if let words = copenssl_tls_problem() { throw .noLibrary(String(cString: words)) }
         let key = files.key ?? files.certificate
         try files.certificate.requirePEM(isKey: false)
         try key.requirePEM(isKey: true)
@@ -68,7 +67,6 @@ package final class ServerIdentity: Sendable {
 
     /// Shows each client the certificate of the host that it asks for.
     package init(choosingAmong certificates: HostCertificates) throws(CertificateError) {
-        if let words = copenssl_tls_problem() { throw .noLibrary(String(cString: words)) }
         context = certificates.makeContext()
         self.certificates = certificates
         let first: ServerIdentity? = certificates.all.min { $0.renewal < $1.renewal }
@@ -80,7 +78,7 @@ package final class ServerIdentity: Sendable {
         validity = Validity(from: 0, until: expiry)
         endsWithIssuer = false
         hosts = []
-        guard context.pointer != nil else { throw .noLibrary("there is no memory") }
+        guard context.pointer != nil else { throw .noMemory }
     }
 
     deinit { copenssl_context_free(context) }
@@ -173,7 +171,6 @@ package final class ServerTrust: Equatable, Sendable {
 
     /// Trusts the CAs in the file; without a file those of the system.
     package init(_ authorities: CertificateFile?) throws(CertificateError) {
-        if let words = copenssl_tls_problem() { throw .noLibrary(String(cString: words)) }
         try authorities?.requirePEM(isKey: false)
         let loaded =
             authorities.map { $0.withText { copenssl_client($0) } }
@@ -221,7 +218,7 @@ package final class ServerTrust: Equatable, Sendable {
 extension CertificateFile {
     fileprivate func requirePEM(isKey: Bool) throws(CertificateError) {
         switch binaryForm {
-        case nil: return
+        case nil: if text.prefix(4).contains(0) { throw .notUTF8(path) }
         case .der: throw .binary(path, isKey: isKey)
         case .pkcs12: throw .pkcs12(path)
         }

@@ -10,7 +10,7 @@ package struct SigningKey: Sendable {
     /// Both coordinates of the public key, with 32 bytes each.
     package let point: [UInt8]
 
-    /// Makes a new key; `nil` without OpenSSL or memory.
+    /// Makes a new key; `nil` without memory.
     package init?() {
         guard let text = copenssl_new_key() else { return nil }
         defer {
@@ -42,11 +42,12 @@ package struct SigningKey: Sendable {
         }
     }
 
-    /// Signs with a shared secret, as HS256 does; the result is empty without memory.
+    /// Signs with a shared secret, as HS256 does.
     package static func hmacSHA256(of content: [UInt8], secret: [UInt8]) -> [UInt8] {
         var digest = [UInt8](repeating: 0, count: 32)
-        return copenssl_hmac(secret, secret.count, content, content.count, &digest) == 1
-            ? digest : []
+        let isDone: Bool = copenssl_hmac(secret, secret.count, content, content.count, &digest) == 1
+        precondition(isDone, "OpenSSL has no memory for a signature")
+        return digest
     }
 
     private static func withText<Result>(_ text: String, _ body: (copenssl_text) -> Result)

@@ -117,7 +117,7 @@ package final class TLSStream {
 
     /// Writes as many bytes of `first` and then `second` as the socket takes.
     ///
-    /// After `.wouldBlock` the next write must begin with the same bytes.
+    /// The next write must begin with all that this one has not taken, which may be encrypted.
     package func write(
         _ first: UnsafeRawBufferPointer,
         _ second: UnsafeRawBufferPointer

@@ -99,7 +99,7 @@ enum ExitStatus: Int32 {
           69  the node cannot be reached, or the server is not pingd
           74  the output cannot be written
           75  temporary failure: try again later
-          77  access denied: the token is missing, wrong or too limited
+          77  access denied: this user or token may not do that
           130 interrupted (Ctrl-C)
         """
 }

@@ -16,6 +16,8 @@ enum PingctlError: Error, Equatable {
     case isHTTPPort(address: String)
     /// A file that does not hold one key of 16, 24 or 32 bytes in base64.
     case invalidKey(path: String)
+    /// The node's key is in no file that this machine has.
+    case keyInNoFile
     /// A ping to the node that is asked to send it.
     case pingsItself(String)
     /// A file of contexts that cannot be read as one.
@@ -49,10 +51,6 @@ enum PingctlError: Error, Equatable {
     case outdated(NodeURL)
     /// The member that `--node` names has no such path yet.
     case outdatedMember(String)
-    /// The node is older than job queues; its name and version, if it tells them.
-    case noQueues(NodeURL, name: String?, version: String?)
-    /// The node can neither show nor steer single jobs, and has no settings of queues.
-    case noSteering(NodeURL, name: String?, version: String?)
     /// An earlier run has sent something else from this line on, under the same idempotency key.
     case otherLines(from: Int)
     /// The file is not one in which `pingctl events` remembers its place.
@@ -92,9 +90,9 @@ extension PingctlError {
             .bookmarkInUse, .noBookmark, .notAFile, .certificateExists, .certificateFailed,
             .notUTF8, .invalidTemplate, .unusableCredentials, .otherLines, .cannotListen:
             .usage
-        case .isHTTPPort, .noAPI, .strangerAnswers: .no
+        case .isHTTPPort, .keyInNoFile, .noAPI, .strangerAnswers: .no
         case .wantsToken, .foreignAnswer(401, _): .notAllowed
-        case .foreignAnswer, .outdated, .outdatedMember, .noQueues, .noSteering: .unreachable
+        case .foreignAnswer, .outdated, .outdatedMember: .unreachable
         case .transfer(let error, _): Self.exitStatus(of: error)
         case .problem(let problem): Self.exitStatus(of: problem)
         }
@@ -129,20 +127,6 @@ extension PingctlError {
             ].contains(problem.code)
                 || problem.status >= 500 && problem.status != 507 && !problem.retryable
         default: false
-        }
-    }
-
-    /// Whether the node has nothing at the path, as a node that is older than the path.
-    var isUnknownPath: Bool {
-        if case .problem(let problem) = self { problem.code == "not-found" } else { false }
-    }
-
-    /// The same, or the node has the path only with other methods.
-    var isUnknownRoute: Bool {
-        if case .problem(let problem) = self {
-            isUnknownPath || problem.status == 405
-        } else {
-            false
         }
     }
 

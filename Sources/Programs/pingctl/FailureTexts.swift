@@ -39,6 +39,12 @@ extension PingctlError {
                 "\(path == "-" ? "standard input" : path) has no valid key",
                 nextStep: "make one with pingctl keys generate"
             )
+        case .keyInNoFile:
+            FailureText(
+                "no file on this machine has the node's key",
+                nextStep: "run this on the machine of a member that has a --data-dir, or give the "
+                    + "new host the same PINGD_KEY"
+            )
         case .pingsItself(let name):
             FailureText("\(name) is the node that sends the pings", nextStep: "name another member")
         case .invalidContexts(let path, let line, let reason):
@@ -113,22 +119,6 @@ extension PingctlError {
             FailureText(
                 "\(name) does not know this request",
                 nextStep: "update its pingd, or ask another member (--node)"
-            )
-        case .noQueues(let server, let name?, let version?):
-            FailureText(
-                "\(name) at \(server) runs pingd \(version), which has no job queues",
-                nextStep: "upgrade that node to 0.5.0 or later, or ask another one (--url)"
-            )
-        case .noQueues(let server, _, _):
-            FailureText(
-                "the node at \(server) has no job queues",
-                nextStep: "upgrade it to pingd 0.5.0 or later, or check the URL (--url)"
-            )
-        case .noSteering(let server, let name, let version):
-            FailureText(
-                "\(name ?? "the node") at \(server)\(version.map { " (pingd \($0))" } ?? "") is "
-                    + "too old to show or steer jobs, or to keep the settings of a queue",
-                nextStep: "upgrade that node to 0.6.0 or later, or ask another one (--url)"
             )
         case .otherLines(let line):
             FailureText(

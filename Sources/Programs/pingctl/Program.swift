@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandOptions
 import FoundationEssentials
 import GatewayAPI
 import Glibc
@@ -107,7 +108,8 @@ struct PingctlCommand: ParsableCommand {
             CommandGroup(
                 name: "Members",
                 subcommands: [
-                    MembersCommand.self, JoinCommand.self, LeaveCommand.self, ForgetCommand.self,
+                    MembersCommand.self, InviteCommand.self, JoinCommand.self, LeaveCommand.self,
+                    ForgetCommand.self,
                     OwnerCommand.self, ReachabilityCommand.self, RoundTripCommand.self,
                     PingCommand.self,
                 ]
@@ -115,8 +117,8 @@ struct PingctlCommand: ParsableCommand {
             CommandGroup(
                 name: "Sites and services",
                 subcommands: [
-                    ServicesCommand.self, RunInstanceCommand.self, CertificatesCommand.self,
-                    ProxyCommand.self,
+                    ServicesCommand.self, RequestsCommand.self, RunInstanceCommand.self,
+                    CertificatesCommand.self, ProxyCommand.self,
                 ]
             ),
             CommandGroup(
@@ -148,9 +150,9 @@ struct PingctlCommand: ParsableCommand {
 extension PingctlCommand {
     /// Parses a command line that begins with the name of a command.
     static func read(_ arguments: [String]) throws -> any ParsableCommand {
-        let command: any ParsableCommand =
-            try QueuesCommand.listing(in: arguments)
-            ?? parseAsRoot(MembersCommand.markingCommand(in: arguments))
+        let command: any ParsableCommand = try parseAsRoot(
+            MembersCommand.markingCommand(in: arguments)
+        )
         if command is any ClientCommand {
             try RepeatedOptions.check(arguments, of: type(of: command))
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandOptions
 import GatewayAPI
 
 /// What a command line asks for.
@@ -16,6 +17,7 @@ enum Invocation {
     init(_ arguments: [String]) throws(StartFailure) {
         do {
             let command = try PingdCommand.parse(arguments)
+            try RepeatedOptions.check(arguments, of: PingdCommand.self)
             if let process = command.source.reload {
                 self = .reload(process: process)
                 return

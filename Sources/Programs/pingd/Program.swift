@@ -91,15 +91,15 @@ enum Program {
         let configuration = try source.configuration(
             environment: environment,
             hostName: MachineName.current,
-            sockets: sockets.ofUnits,
-            isFirst: true
+            sockets: sockets.ofUnits
         )
         let hostName: String? = configuration.defaultName
         let read = { @Sendable () throws(StartFailure) in
             try source.configuration(
                 environment: environment,
                 hostName: hostName,
-                sockets: sockets.ofUnits
+                sockets: sockets.ofUnits,
+                running: configuration
             )
         }
         let output = DaemonOutput(configuration)

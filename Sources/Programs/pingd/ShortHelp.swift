@@ -15,13 +15,13 @@ enum ShortHelp {
           --http <addr:port>           The HTTP API (default: 127.0.0.1:8946)
           --ping <interval>            Play ping/pong with the other members, like 1s
           --meta <key=value>           A tag that all members see; repeatable
-          --keyring <file>             Encrypt the gossip with the key in this file
           --data-dir <path>            Keep jobs, messages and certificates on disk
           --service <name=address>     An application here: api=http://127.0.0.1:3000
           --public-listen <addr:port>  Serve web sites to everybody, like :80
           --publish <host=service>     One of those sites: example.com=api
           --config <file>              Read these settings from a YAML file
 
+        To add a host, run there: ssh web1 pingctl invite | pingctl join -
         All settings, signals and exit codes: pingd --help, or man pingd.
         To ask a running node: pingctl status, or curl 127.0.0.1:8946/members.
         """

@@ -4,11 +4,9 @@
 
 #include <fcntl.h>
 #include <linux/magic.h>
-#include <linux/openat2.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
 #include <time.h>
@@ -27,10 +25,15 @@ int cfiles_status_of(int descriptor, const char *name, struct cfiles_status *sta
     *status = (struct cfiles_status){
         .is_file = S_ISREG(found.st_mode),
         .is_folder = S_ISDIR(found.st_mode),
+        .is_linked = found.st_nlink > 0,
         .permissions = found.st_mode & 07777,
+        .device = found.st_dev,
+        .inode = found.st_ino,
         .size = found.st_size,
         .modified_seconds = found.st_mtim.tv_sec,
         .modified_nanoseconds = found.st_mtim.tv_nsec,
+        .changed_seconds = found.st_ctim.tv_sec,
+        .changed_nanoseconds = found.st_ctim.tv_nsec,
         .is_access_due = !is_access_noted,
     };
     return 0;
@@ -57,14 +60,6 @@ struct cfiles_system cfiles_system_of(int descriptor) {
 
 int cfiles_enter(int folder, const char *name) {
     return openat(folder, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-}
-
-int cfiles_open_cached(int folder, const char *path) {
-    struct open_how how = {
-        .flags = O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
-        .resolve = RESOLVE_CACHED | RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV,
-    };
-    return (int)syscall(SYS_openat2, folder, path, &how, sizeof how);
 }
 
 long cfiles_read_cached(int file, void *bytes, long count, long offset) {

@@ -9,6 +9,7 @@
 #include <net/if.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -208,4 +209,10 @@ int clinux_pipe(int ends[], int bytes) {
 
 long clinux_splice(int from, int to, long count) {
     return splice(from, NULL, to, NULL, count, SPLICE_F_NONBLOCK);
+}
+
+int clinux_cores(void) {
+    cpu_set_t cores;
+    // The call fails only on a machine with more cores than the set can hold.
+    return sched_getaffinity(0, sizeof cores, &cores) == 0 ? CPU_COUNT(&cores) : CPU_SETSIZE;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include "COpenSSL.h"
-#include "functions.h"
+#include "shared.h"
 
 #include <limits.h>
 #include <openssl/core_names.h>
@@ -10,6 +10,12 @@
 #include <string.h>
 
 enum { TAG_BYTES = 16 };
+
+/// Keeps exit(3) from freeing OpenSSL's memory under threads that still run. Only the first call of
+/// OpenSSL can choose that.
+__attribute__((constructor)) static void skip_cleanup_at_exit(void) {
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+}
 
 /// Algorithms that are fetched once. Threads may share them, because no call changes them
 /// (openssl-threads(7)).
@@ -25,15 +31,14 @@ static struct {
 /// Fetches them from a library context of their own. That context reads no openssl.cnf, so a
 /// setting of the machine cannot take them away.
 static void fetch_algorithms(void) {
-    if (copenssl_crypto_problem() != NULL) return;
-    OSSL_LIB_CTX *context = libcrypto.OSSL_LIB_CTX_new();
+    OSSL_LIB_CTX *context = OSSL_LIB_CTX_new();
     if (context == NULL) return;
-    algorithms.aes_128_gcm = libcrypto.EVP_CIPHER_fetch(context, "AES-128-GCM", NULL);
-    algorithms.aes_192_gcm = libcrypto.EVP_CIPHER_fetch(context, "AES-192-GCM", NULL);
-    algorithms.aes_256_gcm = libcrypto.EVP_CIPHER_fetch(context, "AES-256-GCM", NULL);
-    algorithms.sha256 = libcrypto.EVP_MD_fetch(context, "SHA256", NULL);
-    algorithms.md5 = libcrypto.EVP_MD_fetch(context, "MD5", NULL);
-    algorithms.hkdf = libcrypto.EVP_KDF_fetch(context, "HKDF", NULL);
+    algorithms.aes_128_gcm = EVP_CIPHER_fetch(context, "AES-128-GCM", NULL);
+    algorithms.aes_192_gcm = EVP_CIPHER_fetch(context, "AES-192-GCM", NULL);
+    algorithms.aes_256_gcm = EVP_CIPHER_fetch(context, "AES-256-GCM", NULL);
+    algorithms.sha256 = EVP_MD_fetch(context, "SHA256", NULL);
+    algorithms.md5 = EVP_MD_fetch(context, "MD5", NULL);
+    algorithms.hkdf = EVP_KDF_fetch(context, "HKDF", NULL);
 }
 
 static void need_algorithms(void) {
@@ -51,15 +56,15 @@ copenssl_cipher *copenssl_cipher_new(const void *key, size_t count) {
                             : count == 24 ? algorithms.aes_192_gcm
                             : count == 32 ? algorithms.aes_256_gcm
                                           : NULL;
-    EVP_CIPHER_CTX *cipher = algorithm == NULL ? NULL : libcrypto.EVP_CIPHER_CTX_new();
+    EVP_CIPHER_CTX *cipher = algorithm == NULL ? NULL : EVP_CIPHER_CTX_new();
     if (cipher == NULL) return NULL;
-    if (libcrypto.EVP_CipherInit_ex2(cipher, algorithm, key, NULL, 1, NULL) == 1) return cipher;
-    libcrypto.EVP_CIPHER_CTX_free(cipher);
+    if (EVP_CipherInit_ex2(cipher, algorithm, key, NULL, 1, NULL) == 1) return cipher;
+    EVP_CIPHER_CTX_free(cipher);
     return NULL;
 }
 
 void copenssl_cipher_free(copenssl_cipher *cipher) {
-    if (cipher != NULL) libcrypto.EVP_CIPHER_CTX_free(cipher);
+    if (cipher != NULL) EVP_CIPHER_CTX_free(cipher);
 }
 
 /// Begins a message, takes its associated data, and encrypts or decrypts its `count` bytes.
@@ -69,12 +74,12 @@ static int transform(EVP_CIPHER_CTX *cipher, int encrypting, const uint8_t *nonc
     int written = 0;
     // OpenSSL counts in `int`.
     if (count > INT_MAX || associated_count > INT_MAX) return 0;
-    return libcrypto.EVP_CipherInit_ex2(cipher, NULL, NULL, nonce, encrypting, NULL) == 1 &&
+    return EVP_CipherInit_ex2(cipher, NULL, NULL, nonce, encrypting, NULL) == 1 &&
            (associated_count == 0 ||
-            libcrypto.EVP_CipherUpdate(cipher, NULL, &written, associated,
-                                       (int)associated_count) == 1) &&
+            EVP_CipherUpdate(cipher, NULL, &written, associated,
+                             (int)associated_count) == 1) &&
            (count == 0 ||
-            libcrypto.EVP_CipherUpdate(cipher, output, &written, input, (int)count) == 1);
+            EVP_CipherUpdate(cipher, output, &written, input, (int)count) == 1);
 }
 
 int copenssl_seal(copenssl_cipher *cipher, const uint8_t *nonce, const void *associated,
@@ -87,11 +92,11 @@ int copenssl_seal(copenssl_cipher *cipher, const uint8_t *nonce, const void *ass
     if (count <= INT_MAX && front + lent_count <= count &&
         transform(cipher, 1, nonce, associated, associated_count, message, front, message) &&
         (lent_count == 0 ||
-         libcrypto.EVP_CipherUpdate(cipher, message + front, &written, lent, (int)lent_count) == 1) &&
+         EVP_CipherUpdate(cipher, message + front, &written, lent, (int)lent_count) == 1) &&
         (back == tag ||
-         libcrypto.EVP_CipherUpdate(cipher, back, &written, back, (int)(tag - back)) == 1) &&
-        libcrypto.EVP_CipherFinal_ex(cipher, tag, &written) == 1 &&
-        libcrypto.EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_AEAD_GET_TAG, TAG_BYTES, tag) == 1) {
+         EVP_CipherUpdate(cipher, back, &written, back, (int)(tag - back)) == 1) &&
+        EVP_CipherFinal_ex(cipher, tag, &written) == 1 &&
+        EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_AEAD_GET_TAG, TAG_BYTES, tag) == 1) {
         return 1;
     }
     copenssl_erase(message, count + TAG_BYTES);
@@ -106,8 +111,8 @@ int copenssl_open(copenssl_cipher *cipher, const uint8_t *nonce, const void *ass
     // OpenSSL copies the tag.
     void *tag = (void *)(sealed + count);
     if (transform(cipher, 0, nonce, associated, associated_count, sealed, count, plaintext) &&
-        libcrypto.EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_AEAD_SET_TAG, TAG_BYTES, tag) == 1 &&
-        libcrypto.EVP_CipherFinal_ex(cipher, nothing, &written) == 1) {
+        EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_AEAD_SET_TAG, TAG_BYTES, tag) == 1 &&
+        EVP_CipherFinal_ex(cipher, nothing, &written) == 1) {
         return 1;
     }
     copenssl_erase(plaintext, count);
@@ -117,13 +122,13 @@ int copenssl_open(copenssl_cipher *cipher, const uint8_t *nonce, const void *ass
 int copenssl_md5(const void *content, size_t count, uint8_t *digest) {
     need_algorithms();
     return algorithms.md5 != NULL &&
-           libcrypto.EVP_Digest(content, count, digest, NULL, algorithms.md5, NULL) == 1;
+           EVP_Digest(content, count, digest, NULL, algorithms.md5, NULL) == 1;
 }
 
 int copenssl_sha256(const void *content, size_t count, uint8_t *digest) {
     need_algorithms();
     return algorithms.sha256 != NULL &&
-           libcrypto.EVP_Digest(content, count, digest, NULL, algorithms.sha256, NULL) == 1;
+           EVP_Digest(content, count, digest, NULL, algorithms.sha256, NULL) == 1;
 }
 
 int copenssl_derive(const void *secret, size_t secret_count, const void *salt, size_t salt_count,
@@ -132,20 +137,20 @@ int copenssl_derive(const void *secret, size_t secret_count, const void *salt, s
     if (algorithms.hkdf == NULL) return 0;
     // OpenSSL only reads what the parameters point to.
     OSSL_PARAM parameters[5] = {
-        libcrypto.OSSL_PARAM_construct_utf8_string(OSSL_KDF_PARAM_DIGEST, (char *)"SHA256", 0),
-        libcrypto.OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_KEY, (void *)secret,
-                                                    secret_count),
-        libcrypto.OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_INFO, (void *)info, info_count),
-        libcrypto.OSSL_PARAM_construct_end(),
-        libcrypto.OSSL_PARAM_construct_end(),
+        OSSL_PARAM_construct_utf8_string(OSSL_KDF_PARAM_DIGEST, (char *)"SHA256", 0),
+        OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_KEY, (void *)secret,
+                                          secret_count),
+        OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_INFO, (void *)info, info_count),
+        OSSL_PARAM_construct_end(),
+        OSSL_PARAM_construct_end(),
     };
     if (salt_count > 0) {
-        parameters[3] = libcrypto.OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_SALT,
-                                                                    (void *)salt, salt_count);
+        parameters[3] = OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_SALT,
+                                                          (void *)salt, salt_count);
     }
-    EVP_KDF_CTX *context = libcrypto.EVP_KDF_CTX_new(algorithms.hkdf);
+    EVP_KDF_CTX *context = EVP_KDF_CTX_new(algorithms.hkdf);
     if (context == NULL) return 0;
-    int result = libcrypto.EVP_KDF_derive(context, derived, count, parameters);
-    libcrypto.EVP_KDF_CTX_free(context);
+    int result = EVP_KDF_derive(context, derived, count, parameters);
+    EVP_KDF_CTX_free(context);
     return result == 1;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include "COpenSSL.h"
-#include "functions.h"
+#include "shared.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -21,11 +21,11 @@ struct signer {
 
 static int add_extension(X509 *certificate, X509 *issuer, int kind, const char *value) {
     X509V3_CTX context;
-    libcrypto.X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
+    X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
     X509V3_set_ctx_nodb(&context);
-    X509_EXTENSION *extension = libcrypto.X509V3_EXT_conf_nid(NULL, &context, kind, value);
-    int is_added = extension != NULL && libcrypto.X509_add_ext(certificate, extension, -1) == 1;
-    if (extension != NULL) libcrypto.X509_EXTENSION_free(extension);
+    X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, &context, kind, value);
+    int is_added = extension != NULL && X509_add_ext(certificate, extension, -1) == 1;
+    if (extension != NULL) X509_EXTENSION_free(extension);
     return is_added;
 }
 
@@ -51,36 +51,36 @@ static int add_extensions(X509 *certificate, X509 *issuer, copenssl_order order)
 static int fill(X509 *certificate, EVP_PKEY *key, struct signer signer, copenssl_order order) {
     uint64_t number = 0;
     if (getrandom(&number, sizeof number, 0) != sizeof number) return 0;
-    X509_NAME *subject = libcrypto.X509_get_subject_name(certificate);
+    X509_NAME *subject = X509_get_subject_name(certificate);
     const unsigned char *name = (const unsigned char *)order.name;
     long seconds = (long)order.days * DAY_SECONDS;
-    return libcrypto.X509_set_version(certificate, X509_VERSION_3) == 1 &&
-           libcrypto.ASN1_INTEGER_set_uint64(libcrypto.X509_get_serialNumber(certificate),
-                                             number >> 1 | 1) == 1 &&
-           libcrypto.X509_gmtime_adj(libcrypto.X509_getm_notBefore(certificate),
-                                     -EARLIER_SECONDS) != NULL &&
-           libcrypto.X509_gmtime_adj(libcrypto.X509_getm_notAfter(certificate), seconds) != NULL &&
-           libcrypto.X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_UTF8, name, -1,
-                                                -1, 0) == 1 &&
-           libcrypto.X509_set_issuer_name(
-               certificate, libcrypto.X509_get_subject_name(signer.certificate)) == 1 &&
-           libcrypto.X509_set_pubkey(certificate, key) == 1 &&
+    return X509_set_version(certificate, X509_VERSION_3) == 1 &&
+           ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate),
+                                   number >> 1 | 1) == 1 &&
+           X509_gmtime_adj(X509_getm_notBefore(certificate),
+                           -EARLIER_SECONDS) != NULL &&
+           X509_gmtime_adj(X509_getm_notAfter(certificate), seconds) != NULL &&
+           X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_UTF8, name, -1,
+                                      -1, 0) == 1 &&
+           X509_set_issuer_name(
+               certificate, X509_get_subject_name(signer.certificate)) == 1 &&
+           X509_set_pubkey(certificate, key) == 1 &&
            add_extensions(certificate, signer.certificate, order) &&
-           libcrypto.X509_sign(certificate, signer.key, libcrypto.EVP_sha256()) > 0;
+           X509_sign(certificate, signer.key, EVP_sha256()) > 0;
 }
 
 char *copenssl_pem(X509 *certificate, EVP_PKEY *key) {
-    BIO *texts = libcrypto.BIO_new(libcrypto.BIO_s_mem());
+    BIO *texts = BIO_new(BIO_s_mem());
     if (texts == NULL) return NULL;
     char *copy = NULL;
-    if ((certificate == NULL || libcrypto.PEM_write_bio_X509(texts, certificate) == 1) &&
-        libcrypto.PEM_write_bio_PrivateKey(texts, key, NULL, NULL, 0, NULL, NULL) == 1) {
+    if ((certificate == NULL || PEM_write_bio_X509(texts, certificate) == 1) &&
+        PEM_write_bio_PrivateKey(texts, key, NULL, NULL, 0, NULL, NULL) == 1) {
         char *bytes = NULL;
-        long count = libcrypto.BIO_ctrl(texts, BIO_CTRL_INFO, 0, &bytes);
+        long count = BIO_ctrl(texts, BIO_CTRL_INFO, 0, &bytes);
         copy = count > 0 ? strndup(bytes, (size_t)count) : NULL;
         if (count > 0) copenssl_erase(bytes, (size_t)count);
     }
-    libcrypto.BIO_free(texts);
+    BIO_free(texts);
     return copy;
 }
 
@@ -88,25 +88,24 @@ char *copenssl_pem(X509 *certificate, EVP_PKEY *key) {
 static struct signer read_signer(copenssl_text issuer) {
     struct signer signer = {NULL, NULL};
     for (int part = 0; part < 2; part++) {
-        BIO *texts = libcrypto.BIO_new_mem_buf(issuer.bytes, (int)issuer.count);
+        BIO *texts = BIO_new_mem_buf(issuer.bytes, (int)issuer.count);
         if (texts == NULL) return signer;
         if (part == 0) {
-            signer.certificate = libcrypto.PEM_read_bio_X509(texts, NULL, NULL, "");
+            signer.certificate = PEM_read_bio_X509(texts, NULL, NULL, "");
         } else {
-            signer.key = libcrypto.PEM_read_bio_PrivateKey(texts, NULL, NULL, "");
+            signer.key = PEM_read_bio_PrivateKey(texts, NULL, NULL, "");
         }
-        libcrypto.BIO_free(texts);
+        BIO_free(texts);
     }
     return signer;
 }
 
 char *copenssl_issue(copenssl_order order, copenssl_text issuer, const char **problem) {
-    *problem = copenssl_crypto_problem();
-    if (*problem != NULL) return NULL;
-    libcrypto.ERR_clear_error();
+    *problem = NULL;
+    ERR_clear_error();
     char *issued = NULL;
-    EVP_PKEY *key = libcrypto.EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
-    X509 *certificate = libcrypto.X509_new();
+    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    X509 *certificate = X509_new();
     struct signer signer = {certificate, key};
     if (!order.is_authority) signer = read_signer(issuer);
     if (key != NULL && certificate != NULL && signer.certificate != NULL && signer.key != NULL &&
@@ -114,13 +113,13 @@ char *copenssl_issue(copenssl_order order, copenssl_text issuer, const char **pr
         issued = copenssl_pem(certificate, key);
     }
     if (issued == NULL) {
-        *problem = libcrypto.ERR_reason_error_string(libcrypto.ERR_peek_last_error());
+        *problem = ERR_reason_error_string(ERR_peek_last_error());
     }
     if (!order.is_authority) {
-        libcrypto.X509_free(signer.certificate);
-        libcrypto.EVP_PKEY_free(signer.key);
+        X509_free(signer.certificate);
+        EVP_PKEY_free(signer.key);
     }
-    libcrypto.X509_free(certificate);
-    libcrypto.EVP_PKEY_free(key);
+    X509_free(certificate);
+    EVP_PKEY_free(key);
     return issued;
 }

@@ -6,46 +6,46 @@
 // time. Without the proof in the ticket, a client could resume for ever after its certificate ends.
 
 #include "COpenSSL.h"
-#include "functions.h"
+#include "shared.h"
 
 #include <string.h>
 
 int copenssl_fingerprint_of(const X509 *certificate, copenssl_fingerprint *print) {
-    return libcrypto.X509_digest(certificate, libcrypto.EVP_sha256(), (uint8_t *)print->words,
-                                 NULL) == 1;
+    return X509_digest(certificate, EVP_sha256(), (uint8_t *)print->words,
+                       NULL) == 1;
 }
 
 int copenssl_authority(copenssl_context context, int index, copenssl_fingerprint *print) {
-    X509_STORE *store = libssl.SSL_CTX_get_cert_store(context.pointer);
-    const OPENSSL_STACK *objects = (const OPENSSL_STACK *)libcrypto.X509_STORE_get0_objects(store);
-    if (index >= libcrypto.OPENSSL_sk_num(objects)) return 0;
-    X509 *authority = libcrypto.X509_OBJECT_get0_X509(libcrypto.OPENSSL_sk_value(objects, index));
+    X509_STORE *store = SSL_CTX_get_cert_store(context.pointer);
+    const OPENSSL_STACK *objects = (const OPENSSL_STACK *)X509_STORE_get0_objects(store);
+    if (index >= OPENSSL_sk_num(objects)) return 0;
+    X509 *authority = X509_OBJECT_get0_X509(OPENSSL_sk_value(objects, index));
     return authority != NULL && copenssl_fingerprint_of(authority, print);
 }
 
 static int proof_in_ticket(SSL_SESSION *session, copenssl_proof *proof) {
     void *bytes = NULL;
     size_t count = 0;
-    libssl.SSL_SESSION_get0_ticket_appdata(session, &bytes, &count);
+    SSL_SESSION_get0_ticket_appdata(session, &bytes, &count);
     if (count != sizeof *proof) return 0;
     memcpy(proof, bytes, count);
     return 1;
 }
 
 int copenssl_proof_of(SSL *connection, copenssl_proof *proof) {
-    if (libssl.SSL_session_reused(connection)) {
-        return proof_in_ticket(libssl.SSL_get_session(connection), proof);
+    if (SSL_session_reused(connection)) {
+        return proof_in_ticket(SSL_get_session(connection), proof);
     }
-    const OPENSSL_STACK *chain = (const OPENSSL_STACK *)libssl.SSL_get0_verified_chain(connection);
-    int count = chain == NULL ? 0 : libcrypto.OPENSSL_sk_num(chain);
+    const OPENSSL_STACK *chain = (const OPENSSL_STACK *)SSL_get0_verified_chain(connection);
+    int count = chain == NULL ? 0 : OPENSSL_sk_num(chain);
     if (count <= 0) return 0;
     proof->valid_until = INT64_MAX;
     for (int i = 0; i < count; i++) {
-        const X509 *certificate = libcrypto.OPENSSL_sk_value(chain, i);
-        int64_t end = copenssl_seconds(libcrypto.X509_get0_notAfter(certificate));
+        const X509 *certificate = OPENSSL_sk_value(chain, i);
+        int64_t end = copenssl_seconds(X509_get0_notAfter(certificate));
         if (end < proof->valid_until) proof->valid_until = end;
     }
-    const X509 *authority = libcrypto.OPENSSL_sk_value(chain, count - 1);
+    const X509 *authority = OPENSSL_sk_value(chain, count - 1);
     return copenssl_fingerprint_of(authority, &proof->authority);
 }
 
@@ -53,8 +53,8 @@ static int write_ticket(SSL *connection, void *unused) {
     (void)unused;
     copenssl_proof proof;
     if (!copenssl_proof_of(connection, &proof)) return 0;
-    SSL_SESSION *session = libssl.SSL_get_session(connection);
-    return libssl.SSL_SESSION_set1_ticket_appdata(session, &proof, sizeof proof);
+    SSL_SESSION *session = SSL_get_session(connection);
+    return SSL_SESSION_set1_ticket_appdata(session, &proof, sizeof proof);
 }
 
 /// Ignores a ticket whose certificate has expired, so that the client has to show a certificate.
@@ -71,5 +71,5 @@ static SSL_TICKET_RETURN read_ticket(SSL *connection, SSL_SESSION *session,
 }
 
 void copenssl_limit_tickets(SSL_CTX *context) {
-    libssl.SSL_CTX_set_session_ticket_cb(context, write_ticket, read_ticket, NULL);
+    SSL_CTX_set_session_ticket_cb(context, write_ticket, read_ticket, NULL);
 }

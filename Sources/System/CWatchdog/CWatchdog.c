@@ -100,6 +100,8 @@ static int execute(char *const arguments[], char *const environment[], const int
     for (int number = 0; number < 3; number++) {
         if (dup2(files[number], number) < 0) return errno;
     }
+    // libcurl may have opened descriptors without close-on-exec.
+    closefrom(3);
     // The command must not inherit how pingctl treats signals, except for SIGHUP under nohup(1).
     const int caught[] = {SIGPIPE, SIGINT, SIGTERM, SIGCHLD};
     for (size_t index = 0; index < sizeof caught / sizeof *caught; index++) {

@@ -37,7 +37,7 @@ package struct CrowdMemory {
         Self.giveBack()
     }
 
-    private static func giveBack() {
+    package static func giveBack() {
         // The search takes milliseconds, so it runs on another thread.
         Task.detached(priority: .utility) { malloc_trim(0) }
     }

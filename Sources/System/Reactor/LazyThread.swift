@@ -2,7 +2,7 @@
 
 import Synchronization
 
-/// A thread for work that may block, which starts with its first use and ends with this value.
+/// An event loop for timers and work that may block, which starts with its first use.
 package struct LazyThread: ~Copyable, Sendable {
     private let name: String
     private let remote = Mutex<LoopRemote?>(nil)

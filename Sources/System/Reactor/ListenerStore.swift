@@ -57,17 +57,10 @@ package final class ListenerStore: Sendable {
         var stored: [Place: String] = [:]
         var lastName: Int = 0
         var isFilled: Bool = false
-        var api: Place?
-        var hasDecoy: Bool = false
     }
 
     /// The beginning of the names of stored descriptors.
     private static let prefix: String = "pingd-stored-"
-    /// A descriptor that is no socket, and keeps other sockets than the API's from being alone.
-    ///
-    /// Releases up to 0.6.0 serve the API at a single passed socket, whatever its name. After going
-    /// back to one of them, the API could otherwise appear at the port of a public site.
-    package static let decoyName: String = prefix + "decoy"
 
     private let manager: NotificationSocket?
     /// The most descriptors that the manager keeps.
@@ -92,12 +85,7 @@ package final class ListenerStore: Sendable {
 
     /// Has the manager close its copies of the descriptors that the former process has stored.
     package func removeFormer(named names: [String]) {
-        let stored: [String] = names.filter(Self.isStored)
-        for name in stored.filter({ $0 != Self.decoyName })
-            + stored.filter({ $0 == Self.decoyName })
-        {
-            remove(name)
-        }
+        names.filter(Self.isStored).forEach(remove)
     }
 
     /// Takes over a passed socket.
@@ -159,9 +147,6 @@ package final class ListenerStore: Sendable {
         change { $0.entries[place] = entry }
     }
 
-    /// Notes which socket is that of the API; see `decoyName`.
-    package func noteAPI(at place: Place) { change { $0.api = place } }
-
     /// Whether connections that wait at that place are left to the next process.
     package func outlivesProcess(_ place: Place) -> Bool {
         state.withLock { $0.stored[place] != nil || $0.entries[place]?.isOfUnit == true }
@@ -190,20 +175,10 @@ package final class ListenerStore: Sendable {
             remove(name)
             state.stored[place] = nil
         }
-        let needsDecoy: Bool = keepsSockets && own.keys.contains { $0 != state.api }
-        if needsDecoy, !state.hasDecoy, case let number = eventfd(0, Int32(EFD_CLOEXEC)),
-            number >= 0
-        {
-            state.hasDecoy = store(Descriptor(adopting: number), as: Self.decoyName)
-        } else if !needsDecoy, exchange(&state.hasDecoy, with: false) {
-            remove(Self.decoyName)
-        }
         for (place, entry) in own where state.stored[place] == nil {
             state.lastName += 1
             let name: String = Self.prefix + "\(state.lastName)"
-            if state.stored.count + (state.hasDecoy ? 1 : 0) < capacity,
-                state.hasDecoy || !needsDecoy, store(entry.descriptor, as: name)
-            {
+            if state.stored.count < capacity, store(entry.descriptor, as: name) {
                 state.stored[place] = name
             } else {
                 // A copy here would keep the port open after its listener has closed.

@@ -288,7 +288,7 @@ package enum HostLookup {
     package struct Failure: Error, Equatable {
         /// The resolver's message.
         package let description: String
-        /// Whether the name does not exist or has no address, so that asking worked.
+        /// Whether the resolver says that the name has no address; see `isDenied`.
         package let isUnknownName: Bool
 
         /// - Parameters:
@@ -303,6 +303,12 @@ package enum HostLookup {
         /// `EAI_NODATA` of netdb.h, which is hidden without `_GNU_SOURCE`.
         private static let noAddress: Int32 = -5
     }
+
+    /// Whether the name server itself replies that the name has no address.
+    ///
+    /// `getaddrinfo` says the same if only one of its two queries has failed, or if another source
+    /// of nsswitch.conf follows a name server that is silent.
+    package static func isDenied(_ host: String) -> Bool { clinux_name_server_denies(host) != 0 }
 
     /// The distinct addresses of `host`, each with `port`.
     package static func addresses(

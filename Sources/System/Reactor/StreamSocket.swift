@@ -36,6 +36,7 @@ package struct StreamSocket: ~Copyable, Sendable {
         isNarrow: Bool = false
     ) throws(Errno) -> StreamSocket {
         let descriptor = try Descriptor.socket(address.family, SOCK_STREAM)
+        try UserLookup.mark(descriptor, for: address)
         if isNarrow { NarrowWindow.prepare(descriptor, for: address) }
         if isHidden { try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_DEFER_ACCEPT, to: 1) }
         do throws(Errno) {
@@ -63,6 +64,11 @@ package struct StreamSocket: ~Copyable, Sendable {
     package borrowing func setNoDelay() {
         // Fails only for sockets other than TCP, which do not delay.
         try? descriptor.setOption(Int32(IPPROTO_TCP), TCP_NODELAY, to: 1)
+    }
+
+    /// Another descriptor of the same connection.
+    package borrowing func shared() throws(Errno) -> StreamSocket {
+        StreamSocket(adopting: try Descriptor.sharing(number), peer: peer)
     }
 
     /// Has the system take only a few bytes that it cannot send yet (`TCP_NOTSENT_LOWAT`).
@@ -234,12 +240,10 @@ package struct ListeningSocket: ~Copyable, Sendable {
     ///
     /// With port 0 the system chooses one, which `address` has.
     ///
-    /// With `reusePort`, several listeners of this process share the port, and the kernel spreads
-    /// connections over them. The kernel holds up to `backlog` connections until they are accepted.
+    /// The kernel holds up to `backlog` connections until they are accepted.
     /// A unix socket gets `unixMode` before it listens: set later, other users could connect first.
     package static func bind(
         to address: SocketAddress,
-        reusePort: Bool = false,
         backlog: Int32 = 1_024,
         unixMode: UInt32 = 0o600
     ) throws(Errno) -> ListeningSocket {
@@ -250,7 +254,7 @@ package struct ListeningSocket: ~Copyable, Sendable {
             try descriptor.bind(address)
             _ = try systemCall { chmod(path, unixMode) }
         } else {
-            descriptor = try boundDescriptor(address, reusePort: reusePort)
+            descriptor = try boundDescriptor(address)
             bound = try descriptor.localAddress()
         }
         let number = descriptor.number
@@ -263,19 +267,15 @@ package struct ListeningSocket: ~Copyable, Sendable {
     ///
     /// Does not listen, because closing a listening socket resets the connections that it holds.
     package static func unusedAddress(_ address: SocketAddress) throws(Errno) -> SocketAddress {
-        try boundDescriptor(address, reusePort: false).localAddress()
+        try boundDescriptor(address).localAddress()
     }
 
-    private static func boundDescriptor(
-        _ address: SocketAddress,
-        reusePort: Bool
-    ) throws(Errno) -> Descriptor {
+    private static func boundDescriptor(_ address: SocketAddress) throws(Errno) -> Descriptor {
         let descriptor = try Descriptor.socket(address.family, SOCK_STREAM)
         try descriptor.restrictToIPv6(address)
         // Lets a restarted node bind its port despite connections in TIME_WAIT. A port with a
         // listener stays refused.
         try descriptor.setOption(SOL_SOCKET, SO_REUSEADDR, to: 1)
-        if reusePort { try descriptor.setOption(SOL_SOCKET, SO_REUSEPORT, to: 1) }
         try descriptor.bind(address)
         return descriptor
     }

@@ -103,6 +103,7 @@ final class UntypedWaiter: Sendable {
 ///
 /// It has no lock. Keep it under the lock of the state that the tasks wait for, so that no value
 /// is missed between checking that state and `add`.
+@usableFromInline
 package struct WaiterTable<Value: Sendable>: Sendable {
     private var waiters: [UInt64: UntypedWaiter] = [:]
     private var last: UInt64 = 0
@@ -120,10 +121,13 @@ package struct WaiterTable<Value: Sendable>: Sendable {
     }
 
     /// Removes a waiter and gives it the value; returns false if no task takes that.
-    @discardableResult
+    @inlinable @discardableResult
     package mutating func finish(_ number: UInt64, with value: Value?) -> Bool {
-        waiters.removeValue(forKey: number)?.finish(with: value.map { $0 }) == true
+        take(number)?.finish(with: value.map { $0 }) == true
     }
+
+    @usableFromInline
+    mutating func take(_ number: UInt64) -> UntypedWaiter? { waiters.removeValue(forKey: number) }
 
     /// Ends every wait without a value.
     package mutating func finishAll() {
@@ -133,7 +137,5 @@ package struct WaiterTable<Value: Sendable>: Sendable {
 
     /// Removes a waiter without waking it, and returns whether there was one.
     @discardableResult
-    package mutating func remove(_ number: UInt64) -> Bool {
-        waiters.removeValue(forKey: number) != nil
-    }
+    package mutating func remove(_ number: UInt64) -> Bool { take(number) != nil }
 }

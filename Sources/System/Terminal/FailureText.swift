@@ -32,6 +32,13 @@ extension FailureText {
         FailureText("cannot write \(path): \(SystemText.of(errno))", nextStep: step(forFile: errno))
     }
 
+    /// For bytes that `InputFile.text` refuses; names the first line with such bytes.
+    package static func notUTF8(_ path: String, _ bytes: [UInt8]) -> FailureText {
+        let lines = bytes.split(separator: 0x0A, omittingEmptySubsequences: false)
+        let line: Int = 1 + (lines.firstIndex { InputFile.text(Array($0)) == nil } ?? 0)
+        return FailureText("\(path):\(line): not UTF-8", nextStep: "save the file in UTF-8")
+    }
+
     private static func step(forFile errno: Int32) -> String {
         switch errno {
         case ENOENT, ENOTDIR: "check the path"

@@ -5,7 +5,7 @@ import Glibc
 
 /// Who may use a file, besides its owner and root.
 ///
-/// pingd refuses a keyring that others may read, and warns of such tokens and private keys.
+/// pingd rejects a file with a secret unless it `isPrivate`.
 package struct FileAccess: Equatable, Sendable {
     /// The rights of chmod(2).
     ///
@@ -16,9 +16,6 @@ package struct FileAccess: Equatable, Sendable {
     ///
     /// Only looked up if the mode alone does not answer `isPrivate`.
     private let isSharedByName: Bool
-
-    /// Whether every user of the machine may read or change the file.
-    package var isOpenToAll: Bool { mode & 0o006 != 0 }
 
     /// Whether the file is for its owner, its group and this process alone.
     ///

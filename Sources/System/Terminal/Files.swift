@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationEssentials
 import Glibc
 package import Synchronization
 import TextForms
@@ -34,6 +35,13 @@ package enum InputFile {
         defer { close(descriptor) }
         guard let access = FileAccess(descriptor) else { throw .unreadable(errno: errno) }
         return (try read(descriptor, limitBytes: limitBytes), access)
+    }
+
+    /// The text in a file's bytes, without a byte-order mark; `nil` unless it is UTF-8.
+    ///
+    /// No text has a zero byte. UTF-16 without a mark has many, and is otherwise valid UTF-8.
+    package static func text(_ bytes: [UInt8]) -> String? {
+        bytes.contains(0) ? nil : String(bytes: bytes, encoding: .utf8)
     }
 
     /// The path without links; `nil` if it leads to no file.
@@ -107,6 +115,21 @@ package enum OutputFile {
     /// one: the bytes are written to a temporary file and synced to the disk before that file is
     /// renamed. A failure leaves no temporary file behind.
     package static func replace(_ path: String, with bytes: [UInt8]) throws(Failure) {
+        try write(bytes, toPath: path) { rename($0, $1) }
+    }
+
+    /// The same, but fails with `EEXIST` if another process has made the file first.
+    package static func create(_ path: String, with bytes: [UInt8]) throws(Failure) {
+        try write(bytes, toPath: path) { temporary, path in
+            link(temporary, path) == 0 ? unlink(temporary) : -1
+        }
+    }
+
+    private static func write(
+        _ bytes: [UInt8],
+        toPath path: String,
+        by move: (UnsafePointer<CChar>, UnsafePointer<CChar>) -> Int32
+    ) throws(Failure) {
         let temporary = "\(path).\(getpid()).new"
         // A crashed process with the same number may have left its file behind.
         unlink(temporary)
@@ -117,7 +140,7 @@ package enum OutputFile {
         )
         guard descriptor >= 0 else { throw Failure(errno: errno, written: 0) }
         defer { close(descriptor) }
-        guard write(bytes, to: descriptor), fsync(descriptor) == 0, rename(temporary, path) == 0
+        guard write(bytes, to: descriptor), fsync(descriptor) == 0, move(temporary, path) == 0
         else {
             let failure = Failure(errno: errno, written: 0)
             unlink(temporary)

@@ -33,13 +33,14 @@ package enum KeyringText {
 
     /// Reads the bytes of a file with one key, or with a JSON array of at least one key.
     package static func keys(_ saved: [UInt8], in path: String) throws(Flaw) -> [[UInt8]] {
-        let bytes: [UInt8] = SavedText.utf8(saved)
-        let whole = String(decoding: bytes, as: UTF8.self)
-        let texts: [String] = decoded(whole)?.isEmpty == false ? [whole] : try strings(bytes, path)
+        guard let whole = InputFile.text(saved) else {
+            throw Flaw(sentence: FailureText.notUTF8(path, saved).sentence)
+        }
+        let texts: [String] =
+            decoded(whole)?.isEmpty == false ? [whole] : try strings(Array(whole.utf8), path)
         guard !texts.isEmpty else {
             throw Flaw(
-                sentence:
-                    "\(path) has no key; add one, or leave out the file to run without encryption"
+                sentence: "\(path) has no key; add the key of the cluster"
             )
         }
         return try texts.enumerated().map { index, text throws(Flaw) in
@@ -49,6 +50,11 @@ package enum KeyringText {
                 throw Flaw(sentence: "\(path), key \(index + 1): \(error.sentence)")
             }
         }
+    }
+
+    /// A new key, from the system's source of randomness (getrandom(2)).
+    package static func generated(bytes count: Int = 32) -> [UInt8] {
+        (0..<count).map { _ in UInt8.random(in: .min ... .max) }
     }
 
     private static func decoded(_ text: String) -> [UInt8]? {

@@ -2,9 +2,9 @@
 """Requests that schemathesis draws from openapi.yaml, valid and not.
 
 Checks openapi.yaml against its standard, and each answer of a running node against openapi.yaml.
-Valid requests are also drawn from the description of 0.1.0, whose clients must go on working. The
-tools come from PyPI. Some drawn requests have a node dial an address, so the nodes have a network
-of their own.
+Valid requests are also drawn from the description of the last release, whose clients must go on
+working. The tools come from PyPI. Some drawn requests have a node dial an address, so the nodes
+have a network of their own.
 """
 
 from lab.campaign import Campaign, Option

@@ -69,9 +69,10 @@ def filter_case(context, case):
         # One address needs no list, which generators do not know either. A list alone has no flaw
         # but its names, which would be looked up; the same with a timeout that is right.
         if case.path == "/join" and isinstance(case.body, dict):
-            if isinstance(case.body.get("addresses"), str) or set(case.body) == {"addresses"}:
+            fields = set(case.body) - {"key"}
+            if isinstance(case.body.get("addresses"), str) or fields == {"addresses"}:
                 return False
-            if set(case.body) == {"addresses", "timeout"} and are_names(case.body["addresses"]):
+            if fields == {"addresses", "timeout"} and are_names(case.body["addresses"]):
                 if DURATION.fullmatch(str(case.body["timeout"])):
                     return False
         # Longer ones are refused for that alone.
@@ -188,8 +189,13 @@ def before_call(context, case, kwargs):
         keep_rules_of_queues(case)
     if case.path == "/jobs/drain":
         case.query = {"timeout": "500ms"}
+    # Quick requests are not kept, and each member numbers its own history.
+    if case.path == "/requests" and "slower" in case.query:
+        case.query["slower"] = "1s"
+    if case.path == "/history" and "scope" in case.query:
+        case.query.pop("after", None)
     # The description has no words for "a duration, or a time that is not in the future".
-    if case.path in ("/history", "/samples"):
+    if case.path in ("/history", "/samples", "/requests"):
         since = str(case.query.get("since", "1h"))
         is_past = TIME.fullmatch(since) and since[:10] < time.strftime("%Y-%m-%d")
         if not is_past and not PLAIN_DURATION.fullmatch(since):
@@ -208,7 +214,9 @@ def before_call(context, case, kwargs):
     if case.path == "/join" and isinstance(case.body, dict) and "addresses" in case.body:
         # Not changed in place: cases may share a body.
         peer = os.environ["SECOND_NODE"]
-        case.body = {**case.body, "timeout": "10s", "addresses": [peer]}
+        # That node would refuse a key that is made up.
+        case.body = {name: value for name, value in case.body.items() if name != "key"}
+        case.body |= {"timeout": "10s", "addresses": [peer]}
     # No member has tags that are made up, and a key without an owner gets 503.
     if case.path == "/owner" or case.path == "/send" and "owner" in case.query:
         case.query.pop("meta", None)

@@ -15,7 +15,7 @@ from lab.workspace import Workspace, workspace
 
 HERE = Path(__file__).resolve().parent
 PYTHON = REPOSITORY / ".build/api-tools/bin/python"
-RELEASED = "Tests/Released/openapi.yaml"
+RELEASED = str(next(REPOSITORY.glob("Tests/Released/openapi-*.yaml")).relative_to(REPOSITORY))
 GOSSIP_PORT, API_PORT = 21000, 22000
 URL = f"http://127.0.0.1:{API_PORT}"
 
@@ -63,14 +63,14 @@ def run(options: argparse.Namespace) -> None:
         for node in nodes:
             node.end(signal.SIGTERM)
         nodes = start_nodes(space, options.pingd)
-        draw_requests(nodes, RELEASED, RELEASED, "--mode", "positive",
+        # Tests/Released/breaks.txt has the operation that is left out.
+        draw_requests(nodes, RELEASED, RELEASED, "--mode", "positive", "--exclude-path", "/backup",
                       "--max-examples", str(options.examples // 3 + 1))
         nodes[0].get("/readyz")
-        # The released description does not know the type user-event.
-        read_events = [HERE / "events.py", URL, "member-join", "ping", "pong", "message"]
-        run_tool(RELEASED, *read_events)
         nodes[0].call("POST", "/events/deploy", "now")
-        run_tool("openapi.yaml", *read_events, "user-event")
+        for description in RELEASED, "openapi.yaml":
+            run_tool(description, HERE / "events.py", URL, "member-join", "ping", "pong", "message",
+                     "user-event")
         # The one request that can be made only once.
         nodes[0].call("POST", "/leave")
         nodes[0].process.expect_end(0)

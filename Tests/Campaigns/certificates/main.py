@@ -3,6 +3,7 @@
 
 import argparse
 import contextlib
+import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -19,6 +20,8 @@ AT_ONCE = 5
 
 
 def run_scenario(name: str, options: argparse.Namespace) -> None:
+    # The settings have the key, and pingd refuses a secret that every user can read.
+    os.umask(0o077)
     scenario = SCENARIOS[name]
     with (workspace("certificates") as space,
           contextlib.closing(Site(space, options.programs, **ALL[scenario])) as site):

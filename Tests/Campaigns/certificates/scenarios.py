@@ -251,15 +251,6 @@ def secret(site: Site) -> str:
     return "only gateways with the secret get the key"
 
 
-def without_key(site: Site) -> str:
-    del site.settings["key"]
-    site.start()
-    expect("three certificates", lambda: len({one.shown() for one in site.gateways}) == 3)
-    check("no key" in site.gateways[0].findings()["certificates-unshared"]["summary"], "no finding")
-    check(site.pebble.orders == 3, f"there were {site.pebble.orders} orders")
-    return "each gateway has ordered its own"
-
-
 def resident_mebibytes(gateway: Gateway) -> int:
     assert gateway.process
     status = Path(f"/proc/{gateway.process.pid}/status").read_text()
@@ -311,7 +302,7 @@ Scenario = Callable[[Site], str]
 USUAL: dict[Scenario, dict[str, Any]] = {
     first_start: {"is_slow": True}, killed_owner: {}, partition: {},
     renewals: {"certificateValidityPeriod": 45}, broken_challenge: {}, advice: {},
-    wrong_authority: {}, without_key: {},
+    wrong_authority: {},
     secret: {"externalAccountBindingRequired": True, "externalAccountMACKeys": dict([BINDING])},
 }
 ALL = USUAL | {many_hosts: {}, many_files: {}}

@@ -16,6 +16,8 @@ Docker asks the host's resolver for the name of a stopped container. Each round 
 that says NXDOMAIN or SERVFAIL, or is silent. After the rounds on one host, the second host joins,
 and each action runs once more. At last, `pingctl run` deploys containers.
 
+All the while, uninvited nodes and another local user try to get in; the run fails if they do.
+
 The run fails at once on a response of the wrong application. It also fails unless, after each
 round, every replica gets requests, no request fails, and all is well with the same members and
 certificates; if a request fails in a deploy; and if a container without a name is another member

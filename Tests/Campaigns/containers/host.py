@@ -87,6 +87,13 @@ class Host:
                          f"xargs -r docker inspect -f '{form}'").splitlines()
         return [Container(*line.split()) for line in lines]
 
+    def networks(self) -> list[str]:
+        """The network namespaces of pingd's running containers."""
+        script = ("docker ps -q -f ancestor=pingd | "
+                  "xargs -r docker inspect -f '/proc/{{.State.Pid}}/ns/net'")
+        return subprocess.run(self.command(script), env=ENVIRONMENT, stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, check=False).stdout.split()
+
     def save_logs(self) -> None:
         """Saves what the present containers of pingd have logged, before they are removed."""
         self.attempt("for id in $(docker ps -aq -f ancestor=pingd); do "

@@ -13,13 +13,14 @@ from containers import defaults, images
 from containers.actions import ACTIONS, Action
 from containers.deploys import DEPLOYS, deploy
 from containers.host import Host
-from containers.page import block
+from containers.page import CONTAINER_ADDRESS, block
 from containers.rounds import Rounds, say
 from containers.visitors import OFFICE, Visitors
 from lab.campaign import chosen
+from lab.intruders import Intruders
 from lab.network import Network, address
 from lab.waiting import check
-from lab.workspace import workspace
+from lab.workspace import Workspace, workspace
 
 
 def plan(actions: list[Action], count: int, chance: random.Random) -> list[Action]:
@@ -35,6 +36,15 @@ def add_second_host(first: Host, second: Host) -> None:
     first.run(block("Add a second host", 0))
     shutil.copytree(first.folder, second.folder, dirs_exist_ok=True)
     second.run(block("Add a second host", 1))
+
+
+def start_intruders(space: Workspace, network: Network, hosts: list[Host]) -> Intruders:
+    """The uninvited nodes run on the first host, which reaches its container without a port."""
+    hosts[0].run("docker run --rm --entrypoint cat built /usr/bin/pingd >../pingd\n"
+                 "chmod +x ../pingd")
+    targets = [f"{one}:7946" for one in (CONTAINER_ADDRESS, *(host.address for host in hosts))]
+    return Intruders(space, space.folder / "pingd", network.on(0), targets,
+                     lambda: [path for host in hosts for path in host.networks()])
 
 
 def try_compose(hosts: list[Host], rounds: Rounds, pebble: Pebble,
@@ -70,12 +80,15 @@ def run(options: argparse.Namespace) -> None:
         resolve([f"{name}.example.com" for name in images.APPLICATIONS], address(0), space.folder)
         pebble = ending.enter_context(contextlib.closing(Pebble(space.folder)))
         visitors = Visitors(pebble.root)
-        rounds = Rounds(visitors, options.seed)
         hosts = [ending.enter_context(contextlib.closing(Host(space, network, number)))
                  for number in range(2)]
         images.pack_application(space.folder / "application.tar")
         for host in hosts:
             images.load(host, options.image, pebble)
+        intruders = start_intruders(space, network, hosts)
+        # An intruder that got in is the likely cause of any other failure.
+        ending.callback(intruders.check)
+        rounds = Rounds(visitors, intruders, options.seed)
         defaults.check_packaged_file(hosts[0])
         try_compose(hosts, rounds, pebble, options)
         in_rounds = len(visitors.visits)
@@ -84,4 +97,4 @@ def run(options: argparse.Namespace) -> None:
         defaults.check_unnamed_member(hosts[1])
         print(f"nothing is wrong: {in_rounds} requests in {rounds.count} rounds, in which "
               f"{rounds.handovers} addresses went to the other application; "
-              f"{in_deploys} requests in {DEPLOYS} deploys")
+              f"{in_deploys} requests in {DEPLOYS} deploys; {intruders.finish()}")

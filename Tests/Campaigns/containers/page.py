@@ -6,6 +6,7 @@ from lab.network import address
 from stack.guide import blocks
 
 PAGE = (REPOSITORY / "docs/containers.md").read_text()
+CONTAINER_ADDRESS = "172.30.0.2"
 
 
 def block(heading: str, index: int) -> str:

@@ -10,6 +10,7 @@ from containers.host import Host
 from containers.images import APPLICATIONS
 from containers.resolver import ANSWERS, Resolver
 from containers.visitors import EVERYBODY, Visitors
+from lab.intruders import Intruders
 from lab.waiting import Broken, check, until
 
 PINGCTL = "docker compose exec pingd pingctl"
@@ -23,7 +24,8 @@ def say(text: str) -> None:
 
 
 class Rounds:
-    def __init__(self, visitors: Visitors, seed: int) -> None:
+    def __init__(self, visitors: Visitors, intruders: Intruders, seed: int) -> None:
+        self.intruders = intruders
         self.visitors, self.resolver, self.chance = visitors, Resolver(), random.Random(seed)
         self.hosts: list[Host] = []
         self.count = 0
@@ -91,6 +93,7 @@ class Rounds:
         return ""
 
     def check_applications(self, name: str) -> None:
+        self.intruders.check()
         if wrong := [visit for visit in self.visitors.visits if visit.is_wrong]:
             self.save_state()
             raise Broken(f"{name}: {len(wrong)} responses of the wrong application; {wrong[0]}")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The faults of `scripts/simulate doctor` with real nodes, and the doctor's score.
+"""Drawn faults with real nodes, and the doctor's score.
 
 Each draw has 3 to 6 nodes with a host each. It takes up to a minute, and five run at once. Prints
 the wrong answers of `pingctl doctor`, and the counts. The folder .build/faults gets each draw's

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the steps of `pingsim doctor --plan` with real nodes, and has pingsim judge the answers."""
+"""Runs the steps of `pingsim doctor` with real nodes, and has pingsim judge the answers."""
 
 import argparse
 import base64
@@ -116,7 +116,7 @@ def pingsim(options: argparse.Namespace, *words: str) -> list[str]:
 
 
 def run_draw(seed: str, options: argparse.Namespace) -> None:
-    plan = subprocess.check_output(pingsim(options, "--plan", "--seed", seed), text=True)
+    plan = subprocess.check_output(pingsim(options, "--seed", seed), text=True)
     folder = REPOSITORY / f".build/faults/{options.faults}-{seed}"
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)

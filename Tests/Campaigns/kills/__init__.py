@@ -1,17 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """The guarantees for messages, calls and events, while nodes are killed and cut off.
 
-Four clusters of four nodes run at once, with and without --serf and --data-dir. Each node has
-default limits and a host of its own; one is behind a TCP forwarder. They get messages, batches,
-broadcasts, events, calls and requests for a service, while pingctl runs a handler, keeps a file of
-members and rotates the keys. Those with --data-dir also get bursts of 15,000 durable messages, for
-consumers that are slow, absent or killed.
+Four clusters of four nodes run at once: with and without --serf, and with the packaged settings or
+without a data directory. Each node has default limits and a host of its own; one is behind a TCP
+forwarder. They get messages and batches with default options, broadcasts, events, calls and
+requests for a service, while pingctl runs a handler, keeps a file of members and rotates the keys.
+Those with a data directory also get bursts of 15,000 durable messages, for consumers that are slow,
+absent or killed.
 
 Meanwhile nodes are reloaded, killed, stopped, frozen, cut off, or all lose power, and the forwarder
 loses its connections. Single links are cut too, both ways and one way; messages and calls between
 their ends must then succeed.
 
-In a run of more than a minute, as root, the nodes with --data-dir also fall ill during a burst:
+In a run of more than a minute, as root, the nodes with a disk also fall ill during a burst:
 hang_disk, fill_disk, slow_disk, stall_disk (seconds for each commit), set_clock_back,
 set_clock_ahead and slow_links. Durable messages must then flow between the others.
 

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kills.forwarder import Forwarder
+from lab import REPOSITORY
 from lab.network import Network, address
 from lab.node import Node, new_key
 from lab.sickness import Disk, Preload
@@ -16,6 +17,7 @@ GOSSIP_TO_THE_DEAD_SECONDS = 2
 # A cluster heals in seconds; joins and the outbox try again after a minute at the latest.
 HEALING_SECONDS = 150
 GOSSIP_PORT = 7946
+PACKAGED_SETTINGS = REPOSITORY / "scripts/packaging/pingd.yaml"
 # On the loopback of each host: a TCP service, and the forward to all its instances.
 ECHO_PORT, FORWARD_PORT = 7007, 7008
 
@@ -49,8 +51,11 @@ class Member(Node):
             "--service", f"echo=tcp://127.0.0.1:{ECHO_PORT}", "--service-allow", "echo=node*",
             "--forward", f"{FORWARD_PORT}=echo",
             *(["--serf"] if cluster.variant.has_serf else []),
-            *(["--data-dir", folder / name] if cluster.variant.has_data else []),
+            *(["--config", PACKAGED_SETTINGS] if cluster.variant.has_data else []),
             before=cluster.network.on(host))
+        if cluster.variant.has_data:
+            # As systemd does for the packaged unit.
+            self.environment["STATE_DIRECTORY"] = str(folder / name)
         if cluster.can_sicken:
             self.disk, self.preload = Disk(folder / name, folder / name), Preload(folder, name)
             self.environment |= self.preload.environment(folder)

@@ -80,6 +80,17 @@ class Faults:
         time.sleep(2)
         forward()
 
+    def run_hang(self, episode: Episode) -> None:
+        """Freezes a node, whose system goes on accepting bytes; then all lose power.
+
+        Every campaign has this episode too: no node has a message that was only sent afterwards.
+        """
+        self.episode = episode
+        time.sleep(1)
+        self.freeze(self.cluster.nodes[1])
+        time.sleep(2)
+        self.fail_power(self.cluster.nodes[1])()
+
     def run_cut_links(self, episode: Episode, traffic: LinkTraffic) -> None:
         """Cuts one link both ways, and after its repair another or the same one in one direction.
 

@@ -10,7 +10,7 @@ from kills.cluster import Member
 class Inbox:
     """Reads only when an episode is checked, so the node must keep the messages until then.
 
-    Without consumers, it is the first reader, to which the node owes durable messages. A message
+    Without consumers, it is the first reader, to which the node owes its messages. A message
     that a consumer has leased is not owed to a first reader, so beside consumers it is one too.
     """
 

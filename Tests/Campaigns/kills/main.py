@@ -129,7 +129,7 @@ class Campaign:
         return self.failures == 0
 
     def run_faults(self, end: float) -> None:
-        goes_on = self.run_episode(self.faults.run_forwarded)
+        goes_on = all(map(self.run_episode, (self.faults.run_forwarded, self.faults.run_hang)))
         for turn in itertools.count():
             if goes_on and turn % LINK_PERIOD == 0:
                 goes_on = self.run_episode(

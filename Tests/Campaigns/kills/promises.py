@@ -99,10 +99,12 @@ class Promise:
 
 
 class ConfirmedMessages(Promise):
+    """Sends with default options: each message that got 200 must be in its recipient's inbox."""
+
     name = "confirmed"
 
     def request(self, node: Member, order: Accepted) -> bool:
-        body = {"to": order.recipient, "text": order.text, "wait": "delivered", "timeout": "2s"}
+        body = {"to": order.recipient, "text": order.text}
         return node.ask("POST", "/send", body)[0] == 200
 
     def inboxes(self) -> dict[str, list[str]]:
@@ -161,7 +163,7 @@ class ConfirmedBatches(ConfirmedMessages):
 
     def requests(self, node: Member, order: Accepted) -> list[Accepted]:
         messages, body = batch_for(order, self.cluster)
-        status, answer = node.ask("POST", "/send/batch?wait=delivered&timeout=2s", body)
+        status, answer = node.ask("POST", "/send/batch", body)
         if status not in (200, 202):
             return []
         behind = {result["line"] for result in answer["results"]}

@@ -91,15 +91,18 @@ class Network:
         self.ip(host, "link set lo up", "link set eth0 gso_max_segs 1 up")
         self.give_address(host)
 
+    def namespace(self, host: int) -> str:
+        return f"/proc/{self.keepers[host].pid}/ns/net"
+
     def on(self, host: int) -> list[str]:
         """The words in front of a command that is to run on a host."""
-        return ["nsenter", f"--net=/proc/{self.keepers[host].pid}/ns/net"]
+        return ["nsenter", f"--net={self.namespace(host)}"]
 
     @contextlib.contextmanager
     def entered(self, host: int) -> Iterator[None]:
         """Moves this thread to a host. Sockets and threads that it makes there stay there."""
         with (open("/proc/thread-self/ns/net") as router,
-              open(f"/proc/{self.keepers[host].pid}/ns/net") as namespace):
+              open(self.namespace(host)) as namespace):
             enter(namespace.fileno())
             try:
                 yield

@@ -3,6 +3,7 @@
 
 The hosts have systemd, a local CA, a worker, and clients for jobs, durable messages and DNS.
 Visitors come through a balancer that checks the ready path. A host that is off is silent.
+All the while, uninvited nodes and another local user try to get in; the run fails if they do.
 
 The single host's pingd is restarted or killed, or loses power. With two hosts, each run has
 restart_beside_power_cut, and the seed draws further actions:

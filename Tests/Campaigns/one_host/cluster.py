@@ -2,6 +2,7 @@
 """Two hosts, set up by the commands of docs/one-host.md, with a worker and DNS on top."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 from typing import Any
@@ -83,12 +84,8 @@ class Cluster:
             (self.shared / name).touch()
 
     def prepare(self, host: Host) -> None:
-        """Boots a host that has the application, and whose CA is Pebble."""
+        """Boots a host that has the application."""
         units = host.root / "etc/systemd/system"
-        (units / "pingd.service.d").mkdir()
-        (units / "pingd.service.d/authority.conf").write_text(
-            f"[Service]\nEnvironment=PINGD_PUBLIC_ACME_DIRECTORY={self.pebble.directory}\n"
-            f"Environment=PINGD_PUBLIC_ACME_CA=/srv/{self.pebble.authorities.name}\n")
         for name, text in UNITS.items():
             (units / name).write_text(text)
         host.boot()
@@ -97,20 +94,24 @@ class Cluster:
     def serve_the_site(self) -> None:
         [(_, serve)] = blocks("Serve the site", PAGE)
         self.prepare(self.first)
-        self.first.run(serve)
+        authority = (f"public-acme-directory: {self.pebble.directory}\n"
+                     f"public-acme-ca: /srv/{self.pebble.authorities.name}\n")
+        self.first.run(serve.replace("\nEND\n", f"\n{authority}END\n"))
         expect_visit(self.first, self.first)
         self.first.run("pingctl status")
         self.first.run(FURTHER_SETTINGS + "systemctl enable --now worker")
 
-    def open_first_host(self) -> None:
-        self.first.run(blocks("Add a second host", PAGE)[0][1])
-
     def add_second_host(self) -> None:
-        [_, (_, join)] = blocks("Add a second host", PAGE)
+        """The hosts have no sshd, so each `ssh web1` prints what its command has printed there."""
+        def over_ssh(match: re.Match[str]) -> str:
+            output = self.files / f"ssh-{match.start()}"
+            output.write_text(self.first.run(match[1]))
+            return f"cat {output.name}"
+
+        [(_, join)] = blocks("Add a second host", PAGE)
         self.prepare(self.second)
-        for name in "pingd.yaml", "pingd.env":
-            shutil.copy(self.first.root / "etc/pingd" / name, self.files)
-        self.second.run(join + "systemctl enable --now worker")
+        self.second.run(re.sub(r"ssh web1 (.*?)(?= [|>])", over_ssh, join)
+                        + "systemctl enable --now worker")
         for gateway in self.hosts:
             for instance in self.hosts:
                 expect_visit(gateway, instance)

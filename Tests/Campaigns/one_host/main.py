@@ -8,6 +8,7 @@ import os
 import random
 
 from lab.campaign import chosen
+from lab.intruders import Intruders
 from lab.workspace import workspace
 from one_host.actions import ACTIONS, ALWAYS, Action
 from one_host.cluster import Cluster
@@ -45,9 +46,6 @@ def try_one_host(trial: Trial, restarts: int) -> None:
 def add_second_host(trial: Trial) -> None:
     cluster = trial.cluster
     say("the second host is added")
-    fault = trial.begin_fault(cluster.first, Harm.NONE)
-    cluster.open_first_host()
-    trial.expect_service(cluster.first, fault)
     cluster.add_second_host()
     trial.cancel_messages(cluster.first)
     trial.set_members(cluster.hosts)
@@ -61,7 +59,10 @@ def run(options: argparse.Namespace) -> None:
     with workspace("one-host") as space, contextlib.closing(
             Cluster(space.folder, options.programs)) as cluster:
         cluster.serve_the_site()
-        trial = Trial(cluster, options.seed)
+        intruders = Intruders(
+            space, options.pingd, [], [f"{host.address}:7946" for host in cluster.hosts],
+            lambda: [cluster.network.namespace(host.number) for host in cluster.hosts])
+        trial = Trial(cluster, intruders, options.seed)
         actions = plan(options, trial.chance)
         not_added = trial.begin_fault(cluster.second, Harm.NONE)
         try_one_host(trial, math.ceil(options.actions / ACTIONS_A_RESTART))
@@ -74,4 +75,4 @@ def run(options: argparse.Namespace) -> None:
             trial.expect_health()
         trial.finish()
         cluster.stop_first_application()
-        print(f"nothing is wrong: {trial.summary()}")
+        print(f"nothing is wrong: {trial.summary()}; {intruders.finish()}")

@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 
+from lab.intruders import Intruders
 from lab.waiting import Broken, check, until
 from one_host.checker import RETURN_SECONDS, SERVING_SECONDS, Checker, Fault, is_success
 from one_host.clients import JOB, KINDS, LocalClients, StrictVisitors
@@ -33,8 +34,8 @@ def say(text: str) -> None:
 class Trial:
     """Begins when the first host serves the site."""
 
-    def __init__(self, cluster: Cluster, seed: int) -> None:
-        self.cluster, self.chance = cluster, random.Random(seed)
+    def __init__(self, cluster: Cluster, intruders: Intruders, seed: int) -> None:
+        self.cluster, self.intruders, self.chance = cluster, intruders, random.Random(seed)
         trust = ssl.create_default_context(cafile=cluster.files / "trusted.pem")
         self.visitors = StrictVisitors(cluster.hosts, Entrance(443, READY_PATH, trust), seed)
         self.seen, self.clients = Observations(self.visitors.requests), LocalClients(cluster)
@@ -83,6 +84,7 @@ class Trial:
                ) -> float:
         """Waits until nothing lacks, and returns how long that took. Stalls do not count."""
         while True:
+            self.intruders.check()
             begin = time.monotonic()
             if not (lacking := lacks()):
                 return time.monotonic() - since
@@ -209,6 +211,7 @@ class Trial:
         return Checker([host.name for host in self.cluster.hosts], self.faults, self.seen)
 
     def judge(self) -> None:
+        self.intruders.check()
         now = time.monotonic()
         expect("open requests", lambda: not self.checker().open_requests(now, time.monotonic()))
         check(not self.truth.failure, f"the judge has failed: {self.truth.failure!r}")

@@ -5,7 +5,8 @@ One node runs in a container with systemd. It is restarted, killed, reloaded and
 wrong, removed and changed listeners, a unix socket and pingd.socket.
 
 Fails if a client is refused during a restart or after a kill, if a port stays open that must close,
-or if the release of --upgrade-from serves its API at another listener's port.
+if the release of --upgrade-from serves its API at another listener's port, or if the package
+upgrades a node whose cluster has no key.
 """
 
 from lab.campaign import ENDING, Campaign, Option

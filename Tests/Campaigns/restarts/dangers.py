@@ -293,57 +293,6 @@ def get_self(address: Address, timeout: float) -> None:
             raise WrongResponse("another server has answered")
 
 
-def stopped_release_starts_after_an_upgrade(machine: Machine) -> None:
-    machine.install("pingd-old")
-    try:
-        apply(machine, {"data-dir": "/var/lib/pingd/upgraded"})
-        machine.host.run("systemctl stop pingd")
-    finally:
-        machine.install("pingd-new")
-    machine.host.run("systemctl start pingd")
-    expect_service({"API": get_members})
-
-
-def go_back(machine: Machine, settings: Settings, has_own_unit: bool) -> str:
-    """Returns what became of the release."""
-    settings = settings | {"http-token-file": "/etc/pingd/tokens"}
-    apply(machine, settings)
-    # The release cannot open a newer journal. This folder stands for the restored backup.
-    machine.configure(settings | {"data-dir": "/var/lib/pingd/restored"})
-    if has_own_unit:
-        machine.install("pingd-old")
-    else:
-        machine.host.attempt("ln -sf /srv/programs/pingd-old /usr/bin/pingd\n"
-                             "systemctl restart pingd")
-    # A start that has failed may have changed what the next one gets.
-    starts = int(shown(machine, "NRestarts"))
-    expect("the release to run, or to fail twice", lambda: shown(machine, "SubState") == "running"
-           or int(shown(machine, "NRestarts")) > starts + 1)
-    others = [PROXY, PUBLIC, SQS, FORWARD, DNS]
-    with ThreadPoolExecutor(len(others)) as pool:
-        errors = pool.map(failure, [partial(get_self, one, SILENCE_SECONDS) for one in others])
-        if exposed := [text(one) for one, error in zip(others, errors, strict=True) if not error]:
-            raise Broken(f"the release serves its API at {exposed}")
-    outcome = ("starts" if shown(machine, "SubState") == "running"
-               else f"does not start, with {len(open_ports())} ports open")
-    machine.host.run("systemctl stop pingd; systemctl start pingd")
-    return outcome
-
-
-def going_back_exposes_nothing(machine: Machine) -> None:
-    """Without `http`, a release serves its API at a passed socket, if there is only one."""
-    public = {name: LISTENERS[name] for name in ("public-listen", "publish")}
-    for name, settings in ("all listeners", ALL), ("a site", SERVICES | public), ("the API", {}):
-        for has_own_unit in False, True:
-            try:
-                outcome = go_back(machine, settings, has_own_unit)
-            finally:
-                clean_up(machine)
-                machine.install("pingd-new")
-            print(f"    with {name} and {'its own' if has_own_unit else 'the present'} unit, "
-                  f"{machine.packages.release} {outcome}", flush=True)
-
-
 SCENARIOS = [
     clients_wait_during_a_restart, clients_wait_after_a_kill, clients_wait_with_several_threads,
     gossip_port_refuses_while_the_process_is_away, stop_refuses_clients,
@@ -355,4 +304,3 @@ SCENARIOS = [
     unix_socket_outlasts_a_restart, unix_socket_is_reached_by_the_user_of_the_unit,
     socket_unit_starts_the_node, socket_unit_works_with_the_address_of_the_guide,
 ]
-WITH_RELEASE = [stopped_release_starts_after_an_upgrade, going_back_exposes_nothing]

@@ -35,7 +35,7 @@ class Machine:
     def install(self, program: str) -> None:
         """Installs a program with its unit, which restarts a pingd that runs."""
         self.packages.offer(program)
-        self.host.run("apt install ./pingd_")
+        self.host.run("apt install ./pingd_ ./pingctl_")
 
     def configure(self, settings: Settings) -> None:
         own = {"name": NAME, "bind": text(GOSSIP), "data-dir": "/var/lib/pingd"}

@@ -8,8 +8,9 @@ import time
 
 from lab.campaign import chosen
 from lab.waiting import Broken, check
-from restarts.dangers import SCENARIOS, WITH_RELEASE, clean_up, prepare
+from restarts.dangers import SCENARIOS, clean_up, prepare
 from restarts.machine import machine
+from restarts.upgrades import WITH_RELEASE
 
 
 def run(options: argparse.Namespace) -> None:

@@ -68,6 +68,7 @@ def settings(site: Site) -> None:
             QueueUrl="mapped", AttributeNames=names).get("Attributes", {})
 
     times = dict(zip(pairs, ["0", "2", "60", "4"], strict=True))
+    sqs.create_queue(QueueName="dead")
     sqs.create_queue(QueueName="mapped", Attributes=times | policy(5))
     stored = site.api(2, path)
     equal([stored[name] for name in [*pairs.values(), "attempts"]], ["0s", "2s", "1m", "4s", 5],
@@ -79,12 +80,14 @@ def settings(site: Site) -> None:
     equal(read(*pairs), dict(zip(pairs, ["6", "7", "120", "9"], strict=True)), "the attributes")
     told = json.loads(read("All")["RedrivePolicy"])
     equal(told["maxReceiveCount"], 10, "the policy's count")
-    equal(error_of(sqs.purge_queue, QueueUrl=told["deadLetterTargetArn"].split(":")[-1]),
-           "InvalidParameterValue", "a purge of the policy's target")
+    equal(told["deadLetterTargetArn"].split(":")[-1], "dead", "the policy's target")
     sqs.set_queue_attributes(QueueUrl="mapped", Attributes=policy(2))
     equal(site.api(2, path)["attempts"], 2, "the attempts")
     sqs.set_queue_attributes(QueueUrl="mapped", Attributes={"RedrivePolicy": ""})
-    equal((site.api(2, path).get("attempts"), read("RedrivePolicy")), (None, {}), "no policy")
+    told = json.loads(read("RedrivePolicy")["RedrivePolicy"])
+    equal((site.api(2, path).get("attempts"), told["maxReceiveCount"]), (None, 60), "the default")
+    equal(error_of(sqs.purge_queue, QueueUrl=told["deadLetterTargetArn"].split(":")[-1]),
+           "InvalidParameterValue", "a purge of the placeholder")
 
     # A receipt handle is a token, and a token is a receipt handle.
     for body in "ab":
@@ -190,6 +193,8 @@ def access(site: Site) -> None:
     equal(own.list_queues()["QueueUrls"], [queue], "the queues of a token")
     for action, parameters in [
         (own.send_message, {"QueueUrl": "other", "MessageBody": "a"}),
+        (own.set_queue_attributes, {"QueueUrl": queue, "Attributes": {"RedrivePolicy": json.dumps(
+            {"deadLetterTargetArn": "arn:aws:sqs:us-east-1:1:other", "maxReceiveCount": 1})}}),
         (own.purge_queue, {"QueueUrl": queue}), (own.delete_queue, {"QueueUrl": queue}),
         (reads.receive_message, {"QueueUrl": queue}), (reads.create_queue, {"QueueName": "new"}),
     ]:
@@ -233,6 +238,7 @@ def command_line(site: Site) -> None:
 
 def over_tls(site: Site) -> None:
     pem = site.folder / "node.pem"
+    pem.touch(0o600)
     pem.touch(0o600)
     pem.write_bytes(subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",

@@ -54,6 +54,7 @@ class Site:
         self.processes: dict[str, Process] = {}
         self.tokens = self.folder / "tokens"
         self.tokens.touch(0o600)
+        self.tokens.touch(0o600)
         self.tokens.write_text(TOKEN + "\n")
 
     def run(self, name: str, *command: str | Path, **variables: str) -> None:

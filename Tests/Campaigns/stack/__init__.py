@@ -35,8 +35,9 @@ node's status is well 15 s after visitors are affected or 90 s after jobs are, o
 planned work; or if an alert fires before the first fault or while all is well, or a finding lasts
 for 90 s without one. Tests/Campaigns/README.md describes the judge of "all is well".
 
-With --only quiet, and no other name, healthy sites get scanners, cancelled requests and wrong
-passwords for --minutes. The run fails on any warning or alert, and if a node is not well.
+With --only quiet, and no other name, healthy sites get scanners, crawlers, a monitor that follows
+no redirect, cancelled requests, wrong passwords, and visitors of a moved site and an ended page,
+for --minutes. The run fails on any warning or alert, and if a node is not well.
 
 With --releases, one web host instead gets bad releases, for a minute or two: cannot_start, crashes,
 drains_slowly, and with an odd seed hangs_at_start, hangs_later or refuses_site. Deploys and roll
@@ -54,8 +55,8 @@ CAMPAIGN = Campaign(
      Option("--releases", "", "instead, deploy bad releases at one host, and take them back"),
      Option("--plant-loss", "", "lose one job on purpose, to see the run fail"),
      Option("--plant-lie", "", "delete copies of jobs behind a node's back, to see the run fail"),
-     Option("--upgrade-from", "PROGRAM", "instead, start with this pingd of a release from 0.5.0 "
-            "on, its unit and a backlog of jobs, and upgrade node by node")],
+     Option("--upgrade-from", "PROGRAM", "instead, start with this pingd of the last "
+            "release, its unit and a backlog of jobs, and upgrade node by node")],
     tools=["systemd-nspawn", "nft", "gunicorn", "pg_createcluster", "prometheus",
            "prometheus-alertmanager", "jq", "pebble"],
     install=["Tests/Campaigns/sqs/install.sh"], namespaces=ENDING, needs_root=True, has_disks=True,

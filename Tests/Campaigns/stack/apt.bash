@@ -7,13 +7,16 @@
 set -euo pipefail
 
 install_pingd() {
-    local former
-    former=$(readlink /usr/bin/pingd || true)
+    local former=''
+    if [[ -e /usr/bin/pingd ]]; then
+        former=$(pingd --version | tr - '~')
+        sh /srv/packaging/debian/pingd.preinst upgrade "$former"
+    fi
     ln -sf "$(realpath /srv/programs/pingd)" /usr/bin/pingd
     install -m 644 "$(realpath /srv/programs/pingd).service" /usr/lib/systemd/system/pingd.service
     install -m 644 /srv/packaging/{pingd.socket,pingd-retry.service} /usr/lib/systemd/system
     install -D -m 644 -t /usr/share/pingd /srv/packaging/pingd.rules.yml
-    mkdir -p /etc/pingd
+    [[ -e /etc/pingd/pingd.yaml ]] || install -D -m 644 -t /etc/pingd /srv/packaging/pingd.yaml
     rm -f /usr/sbin/policy-rc.d
     sh /srv/packaging/debian/pingd.postinst configure "$former"
 }
@@ -40,7 +43,7 @@ install_alertmanager() {
 for word in "$@"; do
     case $word in
         ./pingd_*) install_pingd ;;
-        ./pingctl_*) ln -sf /srv/programs/pingctl /usr/bin/pingctl ;;
+        ./pingctl_*) ln -sf "$(realpath /srv/programs/pingctl)" /usr/bin/pingctl ;;
         postgresql) install_postgresql ;;
         prometheus) install_prometheus ;;
         prometheus-alertmanager) install_alertmanager ;;

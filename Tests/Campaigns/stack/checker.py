@@ -134,35 +134,6 @@ class Outage:
 
 
 @dataclass
-class ReleasedStop:
-    """The stop of a released pingd in an upgrade. It stores no sockets, and leaves as for good."""
-
-    host: str
-    begin: float
-    # When the successor was ready, and when each other member had heard of the successor.
-    ends: dict[str, float]
-    has_database: bool = False
-    # Whether another host runs 0.6.0 or earlier, which gives workers no time to reach a new holder.
-    has_hasty_peer: bool = False
-
-    def excuses(self, host: str, target: str, begin: float, end: float) -> bool:
-        """Whether the stop may have failed what a client of `host` wanted of `target`."""
-        return self.host in (host, target) and self.begin < end and begin < self.ends[host]
-
-    def excuses_job(self, host: str, time: float) -> bool:
-        target = self.host if self.has_database else host
-        return self.excuses(host, target, time - ATTEMPT_SECONDS, time)
-
-    def excuses_warning(self, text: str, time: float) -> bool:
-        end = max(self.ends.values())
-        if text.startswith("queue-without-worker: "):
-            return self.has_hasty_peer and self.begin < time < end + TRUTH_SECONDS
-        # The release confirms no message while it stops, and a released sender backs off.
-        return (text.startswith("outbox-blocked: ") and f" for {self.host}, " in text
-                and self.begin < time < end + SILENCE_SECONDS)
-
-
-@dataclass
 class Breach:
     """A promise of "all is well", and a time during all of which it was broken."""
 
@@ -201,11 +172,8 @@ class Observations:
     # The worker's host, the time, and the line of its log.
     failed_jobs: list[tuple[str, float, str]] = field(default_factory=list)
     breaches: list[Breach] = field(default_factory=list)
-    released_stops: list[ReleasedStop] = field(default_factory=list, kw_only=True)
     # The times in which the machine has run no thread of the judge, and perhaps none of a node.
     stalls: list[tuple[float, float]] = field(default_factory=list)
-    # Until when each host has run 0.5.0, whose "all is well" promises less.
-    upgrades: dict[str, float] = field(default_factory=dict)
     # Prometheus's answers, and when the first action began that is not planned.
     alerts: list[AlertLook] = field(default_factory=list)
     first_fault: float = math.inf
@@ -237,8 +205,7 @@ def unexcused_failures(seen: Observations) -> Iterator[str]:
         if request.end and has_failed and not any(one.excuses(request) for one in seen.outages):
             yield f"a request failed: {request}"
     for host, time, line in seen.failed_jobs:
-        if not any(outage.excuses_job(host, time) for outage in seen.outages) and not any(
-                stop.excuses_job(host, time) for stop in seen.released_stops):
+        if not any(outage.excuses_job(host, time) for outage in seen.outages):
             yield f"a job failed at {host} at {time:.2f}: {line}"
 
 
@@ -296,12 +263,7 @@ def false_statuses(seen: Observations) -> Iterator[str]:
         if delay > allowed:
             yield f"{status.host} was well at {status.begin:.2f}, {delay:.0f} s into a fault"
     for one in seen.statuses:
-        # 0.5.0 takes its disk for failing while it reads a backlog after a change of the holders.
-        excused = [f"journal-failing: {host} " for host, time in seen.upgrades.items()
-                   if one.begin < time]
-        if all(any(words in text for words in excused)
-               or any(stop.excuses_warning(text, one.end) for stop in seen.released_stops)
-               for text in one.findings):
+        if not one.findings:
             continue
         for name, begin, end in seen.quiet_times:
             if begin < one.begin and one.end < end:
@@ -324,7 +286,7 @@ def tested_verdicts(seen: Observations) -> Iterator[tuple[Breach, list[tuple[str
         if breach.end > breach.begin + TRUTH_SECONDS:
             limit = deadline(breach, seen)
             yield breach, [(command, one) for command, one in verdicts if one.end < breach.end
-                           and one.begin > max(limit, seen.upgrades.get(one.host, 0))]
+                           and one.begin > limit]
 
 
 def lies(seen: Observations) -> list[str]:

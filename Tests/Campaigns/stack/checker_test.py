@@ -16,7 +16,6 @@ from stack.checker import (
     Harm,
     Observations,
     Outage,
-    ReleasedStop,
     Request,
     false_alerts,
     false_statuses,
@@ -83,13 +82,6 @@ class CheckerTests(unittest.TestCase):
             seen = Observations(statuses=warning, quiet_times=[("deploy", 100, 110)])
             self.assertEqual(any(false_statuses(seen)), is_wrong, at)
 
-    def test_only_an_earlier_release_may_take_a_busy_disk_for_failing(self) -> None:
-        warning = [Examination("back2", 105, 106, False, ["journal-failing: web1 cannot store"])]
-        for upgrades, is_wrong in [({"web1": 108}, False), ({"web1": 102, "back2": 108}, True)]:
-            seen = Observations(statuses=warning, quiet_times=[("upgrade", 100, 110)],
-                                upgrades=upgrades)
-            self.assertEqual(any(false_statuses(seen)), is_wrong, upgrades)
-
     def test_a_status_may_be_unknown_during_planned_work(self) -> None:
         unknown = [Examination("back2", 105, 106, False, [])]
         seen = Observations(statuses=unknown, quiet_times=[("upgrade", 100, 110)])
@@ -154,63 +146,21 @@ class TroubleTests(unittest.TestCase):
 
 
 class RestartTests(unittest.TestCase):
-    STOP = ReleasedStop("a", begin=100, ends={"a": 105, "b": 106, "c": 106})
-
-    def test_only_the_stop_of_a_release_excuses_a_request_that_needs_its_host(self) -> None:
-        for host, target, begin, is_excused in [
-            ("a", "", 99.5, True), ("a", "b", 104, True), ("b", "a", 105.5, True),
-            ("a", "", 98, False), ("a", "b", 105.5, False), ("b", "c", 102, False),
-        ]:
-            failed = [Attempt("call", host, target, "1", begin, begin + 1, OSError())]
-            self.assertTrue(Restart(failed).violations())
-            found = Restart(failed, released_stop=self.STOP).violations()
-            self.assertEqual(not found, is_excused, (host, target, begin))
+    def test_no_request_may_fail(self) -> None:
+        failed = [Attempt("call", "a", "b", "1", 99, 100, OSError())]
+        self.assertTrue(Restart(failed).violations())
 
     def test_each_other_member_gets_a_confirmed_message_once(self) -> None:
-        for sender, inboxes, stop, is_wrong in [
-            ("b", {"a": ["1"], "b": []}, None, False), ("b", {"a": []}, None, True),
-            ("b", {"a": []}, self.STOP, False), ("b", {"a": ["1", "1"]}, self.STOP, True),
-            ("b", {"c": []}, self.STOP, True), ("a", {"b": []}, self.STOP, True),
+        for inboxes, is_wrong in [
+            ({"a": ["1"], "b": []}, False), ({"a": []}, True), ({"a": ["1", "1"]}, True),
         ]:
-            sent = [Attempt(DURABLE, sender, "", "1", 102, 103)]
-            found = Restart(sent, inboxes, released_stop=stop).violations()
-            self.assertEqual(bool(found), is_wrong, (sender, inboxes, stop))
+            sent = [Attempt(DURABLE, "b", "", "1", 102, 103)]
+            self.assertEqual(bool(Restart(sent, inboxes).violations()), is_wrong, inboxes)
 
-    def test_a_finished_task_runs_again_only_beside_a_release_that_stops(self) -> None:
-        for host, end, stop, is_wrong in [
-            ("a", 102, None, True), ("a", 102, self.STOP, False), ("b", 102, self.STOP, True),
-            ("a", 106, self.STOP, True),
-        ]:
-            runs = [TaskRun("1", host, end), TaskRun("2", "b", 120), TaskRun("1", "b", 140)]
-            found = Restart([], runs=runs, released_stop=stop).violations()
-            self.assertEqual(bool(found), is_wrong, (host, end, stop))
-
-    def test_a_release_that_stops_excuses_jobs_at_other_hosts_only_with_the_database(self) -> None:
-        for host, time, has_database, is_wrong in [
-            ("a", 102, False, False), ("b", 102, False, True), ("b", 102, True, False),
-            ("a", 110, True, True),
-        ]:
-            seen = Observations(failed_jobs=[(host, time, "exit code 2")],
-                                released_stops=[replace(self.STOP, has_database=has_database)])
-            self.assertEqual(any(unexcused_failures(seen)), is_wrong, (host, time, has_database))
-
-    def test_a_release_that_stops_excuses_a_warning_about_messages_for_it(self) -> None:
-        blocked = "outbox-blocked: b keeps 7 durable messages for {}, because"
-        for text, time, is_wrong in [
-            (blocked.format("a"), 107, False), (blocked.format("a"), 120, True),
-            (blocked.format("c"), 107, True), ("journal-failing: a cannot store", 107, True),
-        ]:
-            seen = Observations(statuses=[Examination("b", time, time, False, [text])],
-                                quiet_times=[("upgrade", 90, 130)], released_stops=[self.STOP])
-            self.assertEqual(any(false_statuses(seen)), is_wrong, (text, time))
-
-    def test_a_missing_worker_is_excused_only_while_a_release_can_have_said_so(self) -> None:
-        text = "queue-without-worker: The queue q has no worker"
-        for time, is_hasty, is_wrong in [(107, True, False), (112, True, True), (107, False, True)]:
-            seen = Observations(statuses=[Examination("b", time, time, False, [text])],
-                                quiet_times=[("upgrade", 90, 130)],
-                                released_stops=[replace(self.STOP, has_hasty_peer=is_hasty)])
-            self.assertEqual(any(false_statuses(seen)), is_wrong, (time, is_hasty))
+    def test_no_finished_task_runs_again(self) -> None:
+        runs = [TaskRun("1", "a", 102), TaskRun("2", "b", 120), TaskRun("1", "b", 140)]
+        self.assertFalse(Restart([], runs=runs[:2]).violations())
+        self.assertTrue(Restart([], runs=runs).violations())
 
 
 class JudgeTests(unittest.TestCase):
@@ -242,10 +192,6 @@ class JudgeTests(unittest.TestCase):
     def test_a_stalled_machine_stops_the_clock(self) -> None:
         seen = Observations(breaches=[Breach("no shop ran", 100, 110)],
                             stalls=[(90, 95), (99, 101), (105, 107), (109, 120)])
-        self.assertEqual(self.lying_times(seen), [108, 109])
-
-    def test_an_earlier_release_is_not_judged(self) -> None:
-        seen = Observations(breaches=[Breach("no shop ran", 100, 110)], upgrades={"back2": 108})
         self.assertEqual(self.lying_times(seen), [108, 109])
 
     def test_a_breach_lasts_only_between_looks_that_all_saw_it(self) -> None:

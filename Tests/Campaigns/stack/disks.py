@@ -2,7 +2,9 @@
 """Reads the jobs on the hosts' disks, and says which promises of a queue they break."""
 
 import contextlib
+import dataclasses
 import enum
+import io
 import json
 import sqlite3
 import struct
@@ -16,6 +18,8 @@ from pathlib import Path
 LOG_HEADER_BYTES = 32
 # The beginning of the names of queues that have their own workers, and are not read here.
 PULSE = "pulse"
+# The kind of a change in the table job_log that has its content.
+INLINE = 1
 
 
 class State(enum.IntEnum):
@@ -64,9 +68,49 @@ def read_jobs(journal: Path) -> list[Job]:
                         due <= (SELECT time FROM state) * 1000000 AS is_due
                     FROM job LEFT JOIN job_payload AS apart ON number = payload_number
                     WHERE name NOT GLOB ?""", [f"{PULSE}*"]).fetchall()
+                appended = appended_jobs(copy)
             except sqlite3.DatabaseError as error:
                 raise Unreadable(f"{journal}: {error}") from None
-    return [job for row in rows for job in jobs_of(dict(row))]
+    return ([job for row in rows for job in jobs_of(dict(row))]
+            + [job for job in appended if not job.queue.startswith(PULSE)])
+
+
+def appended_jobs(journal: sqlite3.Connection) -> list[Job]:
+    """The single jobs with a key, for which earlier releases have no tables."""
+    if journal.execute("PRAGMA user_version").fetchone()[0] < 11:
+        return []
+    now = journal.execute("SELECT time * 1000000 FROM state").fetchone()[0]
+    latest: dict[str, Job] = {}
+    for (changes,) in journal.execute("SELECT changes FROM job_log ORDER BY number"):
+        page = io.BytesIO(changes)
+        while length := int.from_bytes(page.read(4), "big"):
+            job = job_of(page.read(length), now)
+            item = latest[job.id].item if job.id in latest and job.state != State.DONE else ""
+            if kind := page.read(1)[0]:
+                size, attributes, _ = struct.unpack(">III", page.read(12))
+                content = page.read(size if kind == INLINE else 8)
+                if kind == INLINE and not job.queue.startswith(PULSE):
+                    item = json.loads(content[:size - attributes])["item"]
+            latest[job.id] = dataclasses.replace(job, item=item)
+    keys = journal.execute("SELECT record FROM job_key")
+    return [*latest.values(), *(job_of(record, now) for (record,) in keys)]
+
+
+def job_of(record: bytes, now: int) -> Job:
+    """Reads the beginning of a record (docs/internals/job-queue.md#bytes)."""
+    rest = io.BytesIO(record[16:])
+
+    def number() -> int:
+        byte = rest.read(1)[0]
+        return byte if byte < 0x80 else byte & 0x7F | number() << 7
+
+    queue = rest.read(number()).decode()
+    for _option in range(4):
+        number()
+    rest.read(number())
+    state, time = State(number()), number()
+    due = time >> 1 ^ -(time & 1)
+    return Job(record[:16].hex(), queue, state, state < State.DEAD and due <= now)
 
 
 def jobs_of(row: dict) -> Iterator[Job]:

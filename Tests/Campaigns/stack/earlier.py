@@ -8,12 +8,13 @@ import time
 from collections.abc import Iterator
 
 from lab.waiting import Broken
+
 from stack import actions
 from stack.actions import WEBS, Action
 from stack.disks import PULSE
 from stack.guide import MONITOR, Stack
 from stack.hosts import NAMES, Host, expect
-from stack.restarts import restart, runs_release, upgrade
+from stack.restarts import restart, upgrade
 from stack.trial import Trial
 
 BACKLOG_JOBS = 1_000
@@ -56,6 +57,11 @@ class Backlog:
             raise Broken(f"a worker got what was never sent: {min(strange)}")
 
 
+def runs_release(host: Host) -> bool:
+    program = host.run("readlink /proc/$(systemctl show --value -p MainPID pingd)/exe")
+    return program.strip().endswith("pingd-old")
+
+
 def plan(trial: Trial) -> Iterator[tuple[Action, str]]:
     """Upgrades the hosts in a drawn order, and deploys and replaces the key in each mixture."""
     stack = trial.stack
@@ -69,11 +75,8 @@ def plan(trial: Trial) -> Iterator[tuple[Action, str]]:
         yield upgrade, name
         if runs_release(stack.hosts[name]):
             raise Broken(f"{name} still runs {stack.packages.release}")
-        if name in trial.seen.upgrades:
-            trial.seen.upgrades[name] = time.monotonic()
         yield actions.deploy, trial.chance.choice(WEBS)
         yield actions.rotate_keys, trial.chance.choice(NAMES)
-    # The first upgrade has brought the unit that keeps the listeners.
     yield restart, trial.chance.choice(NAMES)
     backlog.finish()
     if crashed := [host.name for host in stack.hosts.values() if has_crashed(host)]:

@@ -55,14 +55,8 @@ class Stack:
     def __init__(self, folder: Path, programs: Path, old: Path | None, can_sicken: bool) -> None:
         self.files, self.packages = folder / "srv/guide", Packages(folder, programs, old)
         shutil.copytree(REPOSITORY / "docs/guide", self.files)
-        self.has_sqs = self.packages.release != "0.5.0"
-        if self.has_sqs:
-            with open(self.files / "pingd.yaml", "a") as settings:
-                settings.write(f"sqs: {SQS}\n")
-        else:
-            # 0.5.0 has no rules for sites either.
-            web = self.files / "web.yaml"
-            web.write_text(re.sub(r"^site:\n(?: .*\n)*", "", web.read_text(), flags=re.MULTILINE))
+        with open(self.files / "pingd.yaml", "a") as settings:
+            settings.write(f"sqs: {SQS}\n")
         self.network = Network(len(NAMES))
         self.hosts = {name: Host(name, self.network, folder, self.packages.libraries, can_sicken)
                       for name in NAMES}

@@ -78,9 +78,7 @@ def run_trial(stack: Stack, options: argparse.Namespace) -> None:
             trial.seen.first_fault = min(trial.seen.first_fault, begin)
         action(trial, stack.hosts[name])
         trial.expect_health()
-        is_database_away = any(
-            stop.has_database and stop.begin > begin for stop in trial.seen.released_stops)
-        if is_quiet(action, name) and not is_database_away:
+        if is_quiet(action, name):
             trial.seen.quiet_times.append((action.__name__, begin, time.monotonic()))
         if pause := trial.pulses.longest_pause(since=begin):
             print(f"    jobs paused for {pause:.1f} s", flush=True)

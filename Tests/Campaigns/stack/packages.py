@@ -20,25 +20,24 @@ def library_folders(programs: list[Path]) -> set[Path]:
 
 
 def release_of(program: Path) -> str:
-    """The programs of 0.3.0 to 0.6.0 have -dev in their version."""
     release = subprocess.check_output([program, "--version"], text=True).strip().split("-")[0]
-    if [int(part) for part in release.split(".")] < [0, 5]:
-        sys.exit(f"soak: {program} is {release}, but must be 0.5.0 or later")
+    if [int(part) for part in release.split(".")] < [0, 9]:
+        sys.exit(f"soak: {program} is {release}, but must be 0.9.0 or later")
     return release
 
 
 class Packages:
-    """Fills the folder that the hosts see as /srv. `old` is the pingd of a release."""
+    """Fills the folder that the hosts see as /srv. `old` is a release's pingd, beside pingctl."""
 
     def __init__(self, folder: Path, programs: Path, old: Path | None) -> None:
         self.folder = folder / "srv/programs"
         self.release = release_of(old) if old else None
         shutil.copytree(REPOSITORY / "scripts/packaging", folder / "srv/packaging")
         self.folder.mkdir()
-        sources = {"pingctl": programs / "pingctl", "pingd-new": programs / "pingd"}
+        sources = {"pingctl-new": programs / "pingctl", "pingd-new": programs / "pingd"}
         shutil.copy(REPOSITORY / UNIT, self.folder / "pingd-new.service")
         if old and self.release:
-            sources["pingd-old"] = old
+            sources |= {"pingd-old": old, "pingctl-old": old.with_name("pingctl")}
             (self.folder / "pingd-old.service").write_bytes(subprocess.check_output(
                 ["git", "show", f"{commit_of(self.release)}:{UNIT}"], cwd=REPOSITORY))
         for name, source in sources.items():
@@ -47,6 +46,7 @@ class Packages:
         self.offer("pingd-old" if old else "pingd-new")
 
     def offer(self, program: str) -> None:
-        """Chooses the program that the package installs from now on."""
-        (self.folder / "pingd").unlink(missing_ok=True)
-        (self.folder / "pingd").symlink_to(program)
+        """Chooses the pingd, with its pingctl, that the packages install from now on."""
+        for name in "pingd", "pingctl":
+            (self.folder / name).unlink(missing_ok=True)
+            (self.folder / name).symlink_to(program.replace("pingd", name))

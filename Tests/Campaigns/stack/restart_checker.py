@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Judges what clients saw of one planned restart. Only the stop of a release excuses anything."""
+"""Judges what clients saw of one planned restart. Nothing is excused."""
 
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from stack.checker import ATTEMPT_SECONDS, ReleasedStop
 from stack.steady import Attempt
 
 DURABLE = "durable message to all"
@@ -24,14 +23,10 @@ class Restart:
     # The texts of the durable messages in each host's inbox.
     inboxes: dict[str, list[str]] = field(default_factory=dict)
     runs: list[TaskRun] = field(default_factory=list)
-    released_stop: ReleasedStop | None = None
-
-    def excuses(self, host: str, target: str, begin: float, end: float) -> bool:
-        return bool(self.released_stop and self.released_stop.excuses(host, target, begin, end))
 
     def failed_requests(self) -> Iterator[str]:
         for one in self.attempts:
-            if one.error and not self.excuses(one.host, one.target, one.begin, one.end):
+            if one.error:
                 yield f"a new request failed: {one}"
 
     def wrong_messages(self) -> Iterator[str]:
@@ -39,10 +34,7 @@ class Restart:
             copies = Counter(texts)
             for one in self.attempts:
                 is_owed = one.kind == DURABLE and not one.error and one.host != host
-                # A release that stops must still deliver what it has confirmed.
-                is_left_out = self.released_stop and self.released_stop.host == host and (
-                    self.excuses(one.host, host, one.begin, one.end))
-                if is_owed and not copies[one.text] and not is_left_out:
+                if is_owed and not copies[one.text]:
                     yield f"{host} never got a confirmed message: {one}"
                 elif copies[one.text] > 1:
                     yield f"{host} got a message twice: {one}"
@@ -51,8 +43,7 @@ class Restart:
         last: dict[str, TaskRun] = {}
         for run in self.runs:
             former, last[run.task] = last.get(run.task), run
-            if former and not self.excuses(former.host, "", former.end,
-                                           former.end + ATTEMPT_SECONDS):
+            if former:
                 yield (f"a task that was finished at {former.host} at {former.end:.2f} ran again "
                        f"at {run.host} at {run.end:.2f}")
 

@@ -8,7 +8,7 @@ from functools import partial
 
 from lab.waiting import Broken
 from stack.applications import Celery, Pool, Programs
-from stack.checker import Harm, ReleasedStop
+from stack.checker import Harm
 from stack.disks import PULSE
 from stack.guide import DATABASE, commands
 from stack.hosts import Host, expect
@@ -29,25 +29,6 @@ def upgrade(trial: Trial, host: Host) -> None:
     among_clients(trial, host, commands("Upgrade"))
 
 
-def runs_release(host: Host) -> bool:
-    program = host.run("readlink /proc/$(systemctl show --value -p MainPID pingd)/exe")
-    return program.strip().endswith("pingd-old")
-
-
-def released_stop(trial: Trial, host: Host) -> ReleasedStop:
-    """Takes the times of the host's last restart from systemd, and from the members' logs."""
-    begin, ready = (int(host.run(f"systemctl show --value -p {name}TimestampMonotonic pingd")) / 1e6
-                    for name in ("ActiveExit", "ActiveEnter"))
-    ends = {}
-    for other in trial.stack.hosts.values():
-        joins = other.logged(f"member joined .*name={host.name}( |$)") if other is not host else []
-        ends[other.name] = max([ready, *[at for at, _ in joins if at > begin][:1]])
-    is_last = len(trial.seen.released_stops) + 1 == len(trial.stack.hosts)
-    is_hasty = trial.stack.packages.release in ("0.5.0", "0.6.0")
-    return ReleasedStop(host.name, begin, ends, has_database=host.name == DATABASE,
-                        has_hasty_peer=is_hasty and not is_last)
-
-
 class Load:
     """The clients of one restart: at the host, and at a peer that needs the host."""
 
@@ -58,11 +39,9 @@ class Load:
         self.clients = Clients()
         self.seen = Restart(self.clients.attempts)
         programs = ends.enter_context(contextlib.closing(Programs(self.stack, host)))
-        self.celery: Celery | None = None
-        if self.stack.has_sqs:
-            # The host is the queue's first holder, so that the peer's worker needs it too.
-            queue = trial.pulses.queue_of(host, f"{PULSE}-{self.topic}-")
-            self.celery = Celery(programs, [host, self.peer], queue)
+        # The host is the queue's first holder, so that the peer's worker needs it too.
+        queue = trial.pulses.queue_of(host, f"{PULSE}-{self.topic}-")
+        self.celery = Celery(programs, [host, self.peer], queue)
         for one in host, self.peer:
             programs.serve_calls(one, METHOD)
         for one in host, self.peer:
@@ -70,9 +49,8 @@ class Load:
         pools = {one: ends.enter_context(contextlib.closing(Pool()))
                  for one in (host, self.peer) if one in self.stack.workers}
         ends.callback(self.clients.stopped.set)
-        if self.celery:
-            self.clients.add(TASK, host.name, "", self.celery.send, TASK_PAUSE_SECONDS)
-            expect("Celery's workers", lambda: self.have_workers_run(since=0))
+        self.clients.add(TASK, host.name, "", self.celery.send, TASK_PAUSE_SECONDS)
+        expect("Celery's workers", lambda: self.have_workers_run(since=0))
         self.add_clients(pools)
 
     def add_clients(self, pools: dict[Host, Pool]) -> None:
@@ -100,7 +78,7 @@ class Load:
         return False
 
     def have_workers_run(self, since: float) -> bool:
-        return not self.celery or {self.host.name, self.peer.name} == {
+        return {self.host.name, self.peer.name} == {
             run.host for run in self.celery.runs() if run.end > since}
 
     def await_each_client(self) -> None:
@@ -108,8 +86,8 @@ class Load:
         expect("each client to be served", lambda: self.clients.have_all_succeeded(since=now))
         expect("a task at each of Celery's workers", lambda: self.have_workers_run(since=now))
 
-    def have_tasks_ended(self, celery: Celery) -> bool:
-        queue = self.stack.get(self.peer, f"/queues/{celery.queue}")
+    def have_tasks_ended(self) -> bool:
+        queue = self.stack.get(self.peer, f"/queues/{self.celery.queue}")
         return not queue.get("notKnown") and queue.get("waiting") == queue.get("running") == 0
 
     def finish(self) -> None:
@@ -120,26 +98,21 @@ class Load:
                    lambda one=one: self.stack.get(one, "/outbox").get("recipients") == [])
         self.seen.inboxes = {name: self.stack.inbox(one, self.topic)
                              for name, one in self.stack.hosts.items()}
-        if self.celery:
-            expect("Celery's queue to be empty", partial(self.have_tasks_ended, self.celery))
-            self.seen.runs = self.celery.runs()
-            sent = {one.text for one in self.seen.attempts if one.kind == TASK and not one.error}
-            if lost := sent - {run.task for run in self.seen.runs}:
-                raise Broken(f"{len(lost)} confirmed tasks never ran")
+        expect("Celery's queue to be empty", self.have_tasks_ended)
+        self.seen.runs = self.celery.runs()
+        sent = {one.text for one in self.seen.attempts if one.kind == TASK and not one.error}
+        if lost := sent - {run.task for run in self.seen.runs}:
+            raise Broken(f"{len(lost)} confirmed tasks never ran")
 
 
 def among_clients(trial: Trial, host: Host, script: str) -> None:
-    is_released = runs_release(host)
     with contextlib.ExitStack() as ends:
         load = Load(trial, host, ends)
         load.await_each_client()
         try:
             with trial.outage(host, Harm.NONE) as outage:
-                outage.is_serving = not is_released
+                outage.is_serving = True
                 host.run(script)
-            if is_released:
-                load.seen.released_stop = released_stop(trial, host)
-                trial.seen.released_stops.append(load.seen.released_stop)
             load.await_each_client()
             load.finish()
         except (Broken, *FAILURES) as error:

@@ -68,8 +68,6 @@ class Trial:
         self.versions = (f"v{number}" for number in itertools.count(2))
         self.visitors = Visitors(stack.webs, entrance, seed)
         self.seen = Observations(self.visitors.requests)
-        if stack.packages.release == "0.5.0":
-            self.seen.upgrades = dict.fromkeys(stack.hosts, math.inf)
         # The doctor is not asked at this host, which may not answer.
         self.target: Host | None = None
         self.truth = Truth(stack.hosts, add_kept_jobs(stack), self.visitors, self.seen)

@@ -131,6 +131,14 @@ import Testing
         #expect(response.records.map(\.content) == [.other(.zone)])
     }
 
+    @Test mutating func `no name is denied while members may be missing`() throws {
+        directory.isComplete = false
+        for name in ["nope.service.pingd", "web9.node.pingd"] {
+            #expect(try ask(query(name, .address)).code == .serverFailure)
+        }
+        #expect(try ask(query("web1.node.pingd", .address)).answerCount == 1)
+    }
+
     @Test func `weights keep their ratio when they are divided by 256`() throws {
         let host = try #require(DNSName(host: "web1.node.pingd"))
         let records = try ask(query("canary.service.pingd", .service)).records.map(\.content)

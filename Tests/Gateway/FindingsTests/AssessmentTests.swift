@@ -3,6 +3,7 @@
 import Findings
 import GatewayAPI
 import LinkDiagnosis
+import MemberTraits
 import Messaging
 import TestSupport
 import Testing
@@ -117,15 +118,13 @@ import Testing
         #expect(Assessment(facts).findings.map(\.isError) == [true])
     }
 
-    @Test func `unreadable packets are hidden by their sender's finding, and a note when over`() {
+    @Test func `unreadable packets are a note, which their sender's finding hides`() {
         var (facts, node) = (ClusterFacts(from: .inside), NodeFacts(name: "a"))
         node.counts.drops = ["packet-no-key-fits": 10]
         facts.node = .known(node)
-        #expect(found(facts) == ["foreign-packets a"] && Assessment(facts).verdict == .wrong)
+        #expect(found(facts) == ["foreign-packets a"] && node.findings.map(\.isNote) == [true])
         facts.measured = [finding(.otherKey, "b")]
         #expect(found(facts) == ["other-key b"])
-        node.latest = NodeFacts.Counts()
-        #expect(node.findings.map(\.isNote) == [true])
     }
 
     @Test func `incompatible versions are an error only while they come`() {
@@ -182,9 +181,9 @@ import Testing
     @Test func `the finding about a service stays the same when it fails at a further member`() {
         var (facts, tracker) = (ClusterFacts(from: .inside), FindingTracker())
         facts.services = service(["a": .failing, "c": .healthy])
-        let begun = tracker.update(Assessment(facts).findings, knowsMembers: true)
+        let begun = tracker.update(Assessment(facts).findings, knowsMembers: true, at: 0)
         #expect(begun.map(\.finding.subject) == ["api"])
         facts.services = service(["a": .failing, "b": .failing, "c": .healthy])
-        #expect(tracker.update(Assessment(facts).findings, knowsMembers: true) == [])
+        #expect(tracker.update(Assessment(facts).findings, knowsMembers: true, at: 0) == [])
     }
 }

@@ -2,6 +2,7 @@
 
 import Findings
 import GatewayAPI
+import MemberTraits
 import TestSupport
 import Testing
 
@@ -145,7 +146,7 @@ import Testing
         #expect(
             judged.findings.map(\.code).sorted() == ["instance-drained", "site-in-maintenance"]
         )
-        #expect(judged.verdict == .well && judged.unseen.contains { $0.contains("from outside") })
+        #expect(judged.verdict == .well && judged.unseen.isEmpty)
     }
 
     @Test func `a stop counts from its announcement, and not while two members are left`() {
@@ -252,7 +253,7 @@ import Testing
         #expect(open(facts) == [])
     }
 
-    @Test func `a silent gateway is not known, and one of an earlier release is named`() {
+    @Test func `a silent gateway is not known, and one without lanes is named`() {
         var facts = facts([member("a"), member("b")])
         facts.gateways = site(["a": .checked([:]), "b": .silent])
         #expect(open(facts) == ["unknown site a.test"])

@@ -4,11 +4,13 @@ import Foundation
 import GatewayAPI
 import HTTP1
 import HTTPServer
+import Reactor
 import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import GatewayRequests
+@testable import GatewayTestSupport
 
 /// Who may ask.
 @Suite(.scoped) struct AdmissionTests {
@@ -91,9 +93,15 @@ import Testing
     ) -> Problem? {
         var settings = settings(.tcp(host: "127.0.0.1", port: 8946))
         change(&settings)
-        return AccessPolicy(settings, isUnix: settings.isUnix, machineName: "Web1.example.com")
+        return AccessPolicy(settings, machineName: "Web1.example.com")
             .refusal(
-                of: RequestHeadInfo(method: .get, path: "/members", fields: fields, group: .read)
+                of: RequestHeadInfo(
+                    method: .get,
+                    path: "/members",
+                    fields: fields,
+                    group: .read,
+                    user: .own
+                )
             )
     }
 

@@ -6,7 +6,9 @@ import Journal
 import TestSupport
 import Testing
 
-/// `GET /backup`, and a data directory that is not there any more.
+@testable import GatewayTestSupport
+
+/// `POST /backup`, and a data directory that is not there any more.
 @Suite(.scoped) struct BackupRouteTests {
     private func with(
         _ body: (Station, JournalStore, DataFolder) async throws -> Void
@@ -36,7 +38,7 @@ import Testing
             while try station.served.ask("GET /self").decoded(SelfBody.self)
                 .queues["inbox-messages"] != 100
             {}
-            let (head, body) = try read(try station.served.open("GET /backup"))
+            let (head, body) = try read(try station.served.open("POST /backup"))
             #expect(head.hasPrefix("HTTP/1.1 200 OK\r\n"))
             #expect(head.contains("application/vnd.sqlite3"))
             #expect(head.lowercased().contains("content-length: \(body.count)"))
@@ -59,19 +61,18 @@ import Testing
         async throws
     {
         try await with { station, journal, _ in
-            let head = try station.served.ask("HEAD /backup")
-            #expect(head.status == 200)
-            #expect(head.fields["content-length"] == nil)
+            // Link previews and prefetches send GET.
+            #expect(try station.served.ask("GET /backup").status == 405)
             let backup = try #require(try journal.backUp())
-            let refusal = try station.served.ask("GET /backup")
+            let refusal = try station.served.ask("POST /backup")
             #expect(refusal.status == 429)
             #expect(try refusal.decoded(ProblemBody.self).retryable)
             backup.end()
             for _ in 0..<3 {
                 // The connection is closed when its first bytes have come.
-                _ = try station.served.open("GET /backup").receive()
+                _ = try station.served.open("POST /backup").receive()
             }
-            while try station.served.ask("GET /backup").status != 200 {}
+            try eventually { try station.served.ask("POST /backup").status == 200 }
         }
     }
 

@@ -25,7 +25,7 @@ import Testing
             "last":18446744073709551615}
             """
         ),
-        (ForgetBody.self, #"{"name":"n","forgotten":["a","b"],"silent":[]}"#),
+        (ForgetBody.self, #"{"name":"n","forgotten":["a","b"],"silent":[],"cancelled":[]}"#),
         (BroadcastResultBody.self, #"{"id":"i","bytes":0,"members":-1}"#),
         (
             CoordinatesBody.self,
@@ -68,16 +68,19 @@ import Testing
         (
             StatusBody.self,
             """
-            {"ok":false,"at":"t","node":{"name":"n","version":"v","address":"a",\
+            {"ok":false,"verdict":"wrong","unchecked":[],"unseen":[],\
+            "at":"t","node":{"name":"n","version":"v","address":"a",\
             "uptimeSeconds":1,"healthScore":2,"ready":true},\
-            "counts":{"alive":1,"suspect":2,"dead":3,"left":4},"findings":[\(finding)]}
+            "counts":{"alive":1,"suspect":2,"dead":3,"left":4},"findings":[\(finding)],\
+            "promises":[]}
             """
         ),
         (
             DoctorBody.self,
             """
-            {"ok":true,"at":"t","asked":2,"answered":1,"silent":[{"member":"m","reason":"r"}],\
-            "findings":[]}
+            {"ok":true,"verdict":"well","unchecked":[],"unseen":[],\
+            "at":"t","asked":2,"answered":1,"silent":[{"member":"m","reason":"r"}],\
+            "findings":[],"promises":[]}
             """
         ),
         (GapBody.self, #"{"reason":"r","first":1,"last":2,"undelivered":true,"from":"f"}"#),

@@ -7,6 +7,7 @@ import Testing
 import WireSecurity
 
 @testable import GatewayRequests
+@testable import GatewayTestSupport
 
 /// `GET /`, the page and the fields around it.
 ///

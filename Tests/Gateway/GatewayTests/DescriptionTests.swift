@@ -13,10 +13,12 @@ import ServiceRouting
 import TestSupport
 import Testing
 
+@testable import GatewayACME
 @testable import GatewayCluster
 @testable import GatewayJobs
 @testable import GatewayMessages
 @testable import GatewayRequests
+@testable import GatewayTestSupport
 @testable import GatewayTraffic
 @testable import Memberlist
 
@@ -107,7 +109,7 @@ import Testing
             .metadataTooLarge(bytes: 600, reserved: 40, left: 400), .leaving,
             .joinFailed([JoinResultBody(address: "a", status: "failed", error: "x")]),
             .noLiveMember, .membersNotKnown, .memberAlive("a"), .onlyObserving,
-            .notEncrypted, .unknownKey("a"), .primaryKey("a"), .keyringFull(limit: 1),
+            .hasMembers, .unknownKey("a"), .primaryKey("a"), .keyringFull(limit: 1),
             .keyOfNobody("a"), .wouldCutOff(.use(id: "a"), ["b"], unheard: ["c"]),
             .tooManyKeyChanges, .noCoordinate("a"), .notMeasured("a", "b"), .noMemberWithTags,
             .keyringNotSaved("x"), .keysChanged,
@@ -116,7 +118,7 @@ import Testing
                 id: "a",
                 copies: [.durable(.failed, recipient: "b", bytes: 1, milliseconds: 0)]
             ),
-            .proxyLoop, .proxyUpgrade("a"), .proxyHeadTooLarge,
+            .proxyLoop, .proxyHeadTooLarge,
             .callTooLarge(limit: 1), .callFailed("x"), .tooManyMethods,
             .noSuchMessage("a"), .journal(.closed),
             .journal(.diskFull(file: "x")), .journalUnresponsive,
@@ -131,7 +133,7 @@ import Testing
             .noSuchConsumer("a"),
             .noSuchDeadLetter(1), .tooManyConsumers(1), .tooManyWaiting,
             .outboxFull(for: "a", holding: .zero, .sending), .otherTopics([], of: "a"),
-            .nodeStopping, .notReadable("a"), .answerTooLarge("a", limit: 1),
+            .nodeStopping, .answerTooLarge("a", limit: 1),
             .tooManyCopies, .tooManyReads, .doctorIsBusy, .tooManyQueries(limit: 1),
             .serf(.tooLong(bytes: 3, limit: 1), payloadBytes: 1),
         ] + ofServer + ofCalls + ofServices

@@ -8,6 +8,7 @@ import Testing
 
 @testable import Gateway
 @testable import GatewayRequests
+@testable import GatewayTestSupport
 
 /// What holds for every operation of `openapi.yaml`, so that a new one cannot be left out.
 @Suite(.scoped) struct EveryRouteTests {
@@ -104,7 +105,8 @@ import Testing
         try await ServedNode.run {
             $0.limits.bodyBytes = 1_000
         } _: { served in
-            for (method, path) in try Self.ownRequests() where method != "GET" && method != "HEAD" {
+            for (method, path) in try Self.ownRequests()
+            where method != "GET" && method != "HEAD" && path != "/backup" {
                 let answer = try served.ask(
                     "\(method) \(path)",
                     body: [UInt8](repeating: 0x20, count: 1_001)
@@ -119,8 +121,9 @@ import Testing
         async throws
     {
         try await ServedNode.run { served in
-            // A key is removed by a parameter; calls, events and queries are bytes of any type.
-            let raw = ["/rpc/", "/events/", "/queries/"]
+            // A key is removed by a parameter; calls, events and queries are bytes of any type; a
+            // backup reads no body.
+            let raw = ["/rpc/", "/events/", "/queries/", "/backup"]
             for (method, path) in try Self.ownRequests()
             where !["GET", "HEAD", "DELETE"].contains(method)
                 && !raw.contains(where: path.hasPrefix)

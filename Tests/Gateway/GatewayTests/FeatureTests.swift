@@ -3,6 +3,7 @@
 import Findings
 import GatewayCluster
 import HTTPServer
+import MemberTraits
 import Memberlist
 import Messaging
 import ServiceRouting
@@ -11,6 +12,7 @@ import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import GatewayTestSupport
 @testable import GatewayTraffic
 
 /// What the features of a node have in common.

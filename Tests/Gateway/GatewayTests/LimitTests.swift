@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import GatewayRequests
+@testable import GatewayTestSupport
 
 /// A limit that is hit is answered as the API says, and counted.
 @Suite(.scoped) struct LimitTests {

@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import GatewayRequests
+@testable import GatewayTestSupport
 @testable import Memberlist
 
 @Suite(.scoped) struct NearestNameTests {

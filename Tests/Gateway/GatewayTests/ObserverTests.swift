@@ -17,6 +17,7 @@ import Wire
 @testable import GatewayHealth
 @testable import GatewayMessages
 @testable import GatewayRequests
+@testable import GatewayTestSupport
 @testable import Memberlist
 
 /// A gateway that observes real nodes; each test says when it looks.
@@ -78,13 +79,13 @@ import Wire
     @Test func `without an answer the members are not known, and not gone`() async throws {
         let node = try await Node.forTest("only")
         let watcher = try Watcher(node.boundAddress)
-        #expect(try watcher.status().verdict == "unknown")
+        #expect(try watcher.status().verdict == .unknown)
         let before = try await watcher.look()
         await node.shutdown()
         let after = try await watcher.look()
         #expect(after.complete == false && after.version > before.version)
         #expect(after.members == before.members)
-        #expect(try watcher.status().verdict == "unknown")
+        #expect(try watcher.status().verdict == .unknown)
         for path in ["/readyz", "/sd/prometheus?port=1", "/owner?key=a"] {
             #expect(try watcher.served.ask("GET \(path)").status == 503, "\(path)")
         }

@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import GatewayRequests
+@testable import GatewayTestSupport
 
 /// Web pages of `--http-origin` may use the API, and no others.
 @Suite(.scoped) struct OtherOriginTests {

@@ -3,11 +3,13 @@
 import GatewayAPI
 import HTTP1
 import HTTPServer
+import Reactor
 import TestSupport
 import Testing
 
 @testable import Gateway
 @testable import GatewayRequests
+@testable import GatewayTestSupport
 
 /// Who may do what.
 @Suite(.scoped) struct PermissionTests {
@@ -23,9 +25,15 @@ import Testing
         _ fields: HeaderFields = [:],
         _ change: (inout GatewaySettings) -> Void
     ) -> Problem? {
-        AccessPolicy(settings(change), isUnix: false)
+        AccessPolicy(settings(change))
             .refusal(
-                of: RequestHeadInfo(method: .get, path: "/x", fields: fields, group: group)
+                of: RequestHeadInfo(
+                    method: .get,
+                    path: "/x",
+                    fields: fields,
+                    group: group,
+                    user: .own
+                )
             )
     }
 
@@ -46,7 +54,7 @@ import Testing
 
     @Test func `a token permits what stands beside it, within what the node permits`() {
         let tokens = [
-            BearerToken(Array("all".utf8)), BearerToken(Array("watch".utf8), for: [.read]),
+            BearerToken(Array("all".utf8)), BearerToken(Array("watch".utf8), Grant([.read])),
         ]
         let watcher: HeaderFields = ["Authorization": "Bearer watch"]
         #expect(refusal(.read, watcher) { $0.tokens = tokens } == nil)
@@ -91,21 +99,22 @@ import Testing
         permitted: Set<Permission>
     ) {
         #expect(Permission.granted(to: names) == permitted)
-        let policy = AccessPolicy(settings { $0.allowed = [.read, .send] }, isUnix: false)
-        let shown = Set(policy.permissions(of: [:], clientNames: names))
+        let policy = AccessPolicy(settings { $0.allowed = [.read, .send] })
+        let shown = Set(policy.permissions(of: [:], clientNames: names, user: .own))
         #expect(shown == permitted.subtracting([.operate]))
         let head = RequestHeadInfo(
             method: .get,
             path: "/x",
             fields: [:],
             group: .read,
-            clientNames: names
+            clientNames: names,
+            user: .own
         )
         #expect((policy.refusal(of: head) == nil) == permitted.contains(.read))
     }
 
     @Test func `no description of a token shows it`() {
-        let token = BearerToken(Array("s3cret".utf8), for: [.send])
+        let token = BearerToken(Array("s3cret".utf8), Grant([.send]))
         var dumped = ""
         dump(settings { $0.tokens = [token] }, to: &dumped)
         for text in ["\(token)", String(reflecting: token), "\([token])", dumped] {
@@ -134,7 +143,7 @@ import Testing
 
     @Test func `a token that permits too little is told what it lacks`() async throws {
         try await ServedNode.run {
-            $0.tokens = [BearerToken(Array("watch".utf8), for: [.read])]
+            $0.tokens = [BearerToken(Array("watch".utf8), Grant([.read]))]
         } _: { served in
             let answer = try served.ask("POST /join", fields: ["Authorization: Bearer watch"])
             #expect(answer.status == 403)
@@ -186,9 +195,15 @@ import Testing
     // MARK: - What browsers say of themselves
 
     private func refusal(_ method: HTTPMethod, _ fields: HeaderFields) -> Problem? {
-        AccessPolicy(settings { _ in }, isUnix: false)
+        AccessPolicy(settings { _ in })
             .refusal(
-                of: RequestHeadInfo(method: method, path: "/x", fields: fields, group: .read)
+                of: RequestHeadInfo(
+                    method: method,
+                    path: "/x",
+                    fields: fields,
+                    group: .read,
+                    user: .own
+                )
             )
     }
 
@@ -208,7 +223,7 @@ import Testing
             "Host": "localhost", "Sec-Fetch-Site": site, "Sec-Fetch-Mode": "navigate",
             "Sec-Fetch-Dest": "document",
         ]
-        #expect(refusal(.get, visit) == nil)
+        #expect(refusal(.get, visit) == .foreignLink)
         #expect(refusal(.post, visit) == .foreignSite)
     }
 

@@ -4,6 +4,8 @@ import GatewayAPI
 import TestSupport
 import Testing
 
+@testable import GatewayTestSupport
+
 /// Released versions of pingctl read these words, so a node must keep writing them.
 @Suite(.scoped) struct ReleasedWordsTests {
     @Test func `a node refuses names in the words that its clients know`() async throws {
@@ -28,10 +30,5 @@ import Testing
             let path: ProblemBody = try served.ask("GET /later").decoded()
             #expect(path.code == "not-found" && !path.lacksRemoteReads)
         }
-    }
-
-    @Test func `the reason of a node that has not joined is the released one`() {
-        let released = "The node has not reached another member of the cluster yet."
-        #expect(ReleasedWords.notJoined == released)
     }
 }

@@ -10,6 +10,7 @@ import Testing
 
 @testable import Gateway
 @testable import GatewayRequests
+@testable import GatewayTestSupport
 @testable import GatewayTraffic
 @testable import Memberlist
 

@@ -7,6 +7,7 @@ import Testing
 
 @testable import GatewayMessages
 @testable import GatewayRequests
+@testable import GatewayTestSupport
 
 /// Bodies that a lenient reader would take, or choke on (RFC 8259): each is 400, and says where.
 @Suite(.scoped) struct StrictBodyTests {

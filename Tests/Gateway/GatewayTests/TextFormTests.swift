@@ -29,10 +29,10 @@ import Testing
     }
 
     @Test(arguments: [
-        "a", "aa", "aaa", "aGk", "aGl=", "a===", "====", "aG k=", "aGk=\n", "aG-_", "=aaa", "aa=a",
+        "a", "aa", "aaa", "aGk", "a===", "====", "aG k=", "aGk=\n", "aG-_", "=aaa", "aa=a",
         "aGk=aGk=", "é===",
     ])
-    func `what is not canonical base64 is refused`(text: String) {
+    func `what is not base64 is refused`(text: String) {
         #expect(Base64.decode(text) == nil)
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import GatewayAPI
 import JobSimulation
 import TestSupport
 import Testing
@@ -110,6 +111,33 @@ import Testing
         for replies in [first, second, first.merging(second) { $1 }] {
             #expect(QueueCounts(replies).parts.reduce(0) { $0 + $1.waiting } == 5)
         }
+    }
+
+    @Test(arguments: [false, true])
+    func `a purge counts each job once although both holders delete it`(isTakenOver: Bool) {
+        let cluster = Holders(2)
+        cluster.add(cluster.jobs(500) + cluster.jobs(1))
+        cluster.silent = Set(cluster.ranked)
+        for _ in 0..<3 { cluster.pass(step) }
+        if isTakenOver { #expect(cluster.leased(cluster.wait(at: 1, limit: 70))?.count == 70) }
+        var purge = QueuePurge([.waiting, .running], addedBy: cluster.now, at: cluster.now)
+        while let round = purge.nextRound(among: cluster.ranked, at: cluster.now) {
+            var replies: [String: QueueReply?] = [:]
+            for (index, member) in cluster.ranked.enumerated() {
+                if let action = round.actions[member] {
+                    replies[member] = cluster.ask(action, at: index)
+                }
+            }
+            purge.take(answers(replies))
+        }
+        #expect(purge.deleted == 501)
+    }
+
+    @Test func `a purge counts the jobs of a member that cannot name them`() {
+        var purge = QueuePurge([.waiting], addedBy: .origin, at: .origin)
+        let reply = QueueReply.purged(3, ids: [JobSeries(7, count: 3)], next: nil)
+        purge.take(answers(["a": QueueReply.read(reply.bytes(in: .third))]))
+        #expect(purge.deleted == 3)
     }
 
     @Test func `a job that changes hands is asked for again`() {

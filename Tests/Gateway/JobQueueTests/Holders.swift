@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import GatewayAPI
 import JobQueue
 import JobSimulation
 
@@ -101,7 +102,7 @@ final class Holders {
         {
             switch output {
             case .reply(let reply, let ticket):
-                replies[ticket] = QueueReply.read(reply.bytes(in: .third))
+                replies[ticket] = QueueReply.read(reply.bytes(in: .fourth))
             case .answer(let reply, _): answer = JobSyncReply.read(reply.bytes)
             case .call(let call, let member): deliver(call, from: name, to: member)
             case .damage(let id, _): damaged.append(id)
@@ -167,7 +168,7 @@ final class Holders {
     @discardableResult
     func set(
         at index: Int = 0,
-        _ fields: SettingsChange.Field...,
+        _ fields: QueueField...,
         to body: (inout QueueSettings) -> Void
     ) -> QueueReply? {
         var values = QueueSettings()
@@ -213,6 +214,12 @@ final class Holders {
         var table: MemoryTable = tables[ranked[0], default: MemoryTable()]
         let reply: QueueReply? = holders[ranked[0]]?.read(request, in: &table, at: now)
         return if case .counts(let counts, _) = reply { counts.first } else { nil }
+    }
+
+    func movableLetters(at index: Int) -> [MovableLetters.Letter] {
+        var table: MemoryTable = tables[ranked[index], default: MemoryTable()]
+        return holders[ranked[index]]?.requests
+            .movableLetters(in: "q", after: nil, &table, at: now).letters ?? []
     }
 
     func holdings(at index: Int) -> JobHoldings? {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import GatewayAPI
 import TestSupport
 import Testing
 

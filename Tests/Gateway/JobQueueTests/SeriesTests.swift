@@ -15,25 +15,22 @@ import Testing
         let cluster = Holders(1)
         var jobs = cluster.jobs(600)
         #expect(jobs.series.map(\.ids.count) == [256, 256, 88])
-        jobs[10].fallback = JobChoices(JobOptions())
+        jobs[10].fallback = .sqs
         #expect(jobs.series.map(\.ids.count) == [10, 1, 256, 256, 77])
         #expect(cluster.jobs(5, bytes: 30_000).series.map(\.ids.count) == [2, 2, 1])
         #expect((cluster.jobs(2) + cluster.jobs(2)).series.map(\.indices) == [0..<2, 2..<4])
     }
 
-    @Test(arguments: JobForm.allCases)
-    func `a member of any form gets each job of a series, and its answers cut none`(form: JobForm)
-        throws
-    {
+    @Test func `a series travels as one entry, and its answers may cut it`() throws {
         var job = Job(7, in: "q", JobOptions(), by: "a", replicas: ["a"], at: .origin)
         job.count = 3
         let contents = (1...3).map { JobContent([$0]) }
-        let call = JobSyncCall(run: 1, entries: [.init(job: job, contents: contents)], form: form)
+        let call = JobSyncCall(run: 1, entries: [.init(job: job, contents: contents)])
         let entries = try #require(JobSyncCall.read(call.bytes)).entries
-        #expect(entries.count == (form == .third ? 1 : 3))
+        #expect(entries.count == 1)
         #expect(entries.flatMap(\.job.ids.ids) == job.ids.ids)
         #expect(entries.flatMap { $0.contents ?? [] } == contents)
-        let reply = JobSyncReply(run: 2, answers: [.stored(2), .lacking(1)], form: form)
+        let reply = JobSyncReply(run: 2, answers: [.stored(2), .lacking(1)])
         let answers = try #require(JobSyncReply.read(reply.bytes)?.answers(to: [job]))
         #expect(answers.map(\.sent.ids) == [JobSeries(7, count: 2), JobSeries(job.ids.end)])
         #expect(reply.answers(to: [job, job]) == nil)

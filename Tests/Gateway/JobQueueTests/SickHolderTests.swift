@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import GatewayAPI
 import JobQueue
 import JobSimulation
 import TestSupport
@@ -109,7 +110,8 @@ import Testing
     @Test func `a purge that arrives late spares the jobs that were added since its start`() throws
     {
         let cluster = Holders(2)
-        cluster.add(cluster.jobs(2))
+        let earlier = cluster.jobs(2)
+        cluster.add(earlier)
         cluster.pass(.seconds(1))
         guard case .cutoff(let cutoff) = cluster.ask(.cutoff(age: .zero)) else { throw NoReply() }
         cluster.pass(.seconds(1))
@@ -117,7 +119,8 @@ import Testing
         cluster.add(later)
         cluster.pass(.seconds(1))
         let purge = JobPurge([.waiting], upTo: cutoff, includesCopies: true)
-        #expect(cluster.ask(.purge(purge)) == .purged(2, next: nil))
+        let ids = [JobSeries(earlier[0].id, count: 2)]
+        #expect(cluster.ask(.purge(purge)) == .purged(2, ids: ids, next: nil))
         #expect(Set(cluster.work()) == Set(later.map(\.id)))
         cluster.start(cluster.ranked[0])
         #expect(cluster.ask(.purge(purge)) == .later)
@@ -242,22 +245,6 @@ import Testing
         cluster.start(first, run: 5)
         cluster.pass(.zero)
         #expect(cluster.higherRuns == [first: 9])
-    }
-
-    @Test func `jobs move through a holder of the first form, and keep their errors`() {
-        let cluster = Holders(2)
-        cluster.members[cluster.ranked[1]]?.form = .first
-        cluster.pass(.zero)
-        let job = cluster.jobs(1)
-        #expect(cluster.add(job) == twice)
-        let tokens = cluster.leased(cluster.wait()) ?? []
-        _ = cluster.ask(.release(tokens, delay: .zero, FailureReport(error: "no")))
-        cluster.kill(cluster.ranked[0])
-        #expect(cluster.leased(cluster.wait(at: 1))?.count == 1)
-        cluster.start(cluster.ranked[0], disk: cluster.tables[cluster.ranked[0]] ?? MemoryTable())
-        cluster.pass(.zero)
-        let merged = cluster.tables[cluster.ranked[0]]?.all[job[0].id]?.job
-        #expect(merged?.attempt == 2 && merged?.history.failures.map(\.error) == ["no"])
     }
 
     // MARK: Disks

@@ -22,6 +22,7 @@ struct Asking {
         var message = JournalMessage(text, from: below(4) == 0 ? nil : word(["alpha", "b\0eta"]))
         message.isTransient = below(4) == 0
         message.topic = message.isTransient ? nil : topics().first
+        if below(3) == 0 { message.carrier = "packet" }
         // Older than every timeout, whatever the time of day is wrong by.
         message.receivedAtUnixMilliseconds = 0
         return message

@@ -24,11 +24,12 @@ import Testing
         _ count: Int,
         in journal: JournalStore,
         durable: Bool,
-        topic: String? = nil
+        topic: String? = nil,
+        carrier: String = "lane"
     ) async throws -> Int {
         let batch = (sent + 1...sent + UInt64(count)).map { number in
             var message = JournalMessage("\(number)")
-            message.topic = topic
+            (message.topic, message.carrier) = (topic, carrier)
             let position = StreamPosition(peer: "a", stream: .outbox(1), sequence: number)
             return (message, durable ? position : nil)
         }
@@ -55,10 +56,25 @@ import Testing
         }
     }
 
-    @Test func `durable messages wait for a first reader, and others do not`() async throws {
+    @Test func `other messages wait for a first reader up to the limit, who is told of the rest`()
+        async throws
+    {
+        limits.inboxMessages = 400
+        _ = try await folder.once(limits) { journal async throws in
+            try await store(500, in: journal, durable: false)
+        }
+        try await folder.once(limits) { journal async throws in
+            #expect(try await journal.perform(.unread(limit: 1)).lost == 100)
+            let first = try await journal.lease(1)
+            #expect(first.lost == 100 && first.entries.map(\.message.text) == ["101"])
+            #expect(try await journal.lease(1).lost == 0)
+        }
+    }
+
+    @Test func `durable messages wait for a first reader, and packets do not`() async throws {
         try await folder.once(limits) { journal async throws in
             try await store(500, in: journal, durable: true)
-            try await store(500, in: journal, durable: false)
+            try await store(500, in: journal, durable: false, carrier: "packet")
             #expect(journal.statistics.inboxMessages == 510)
             // A reader that leaves out the first of a segment frees no part of it.
             try await journal.perform(.fetched([2...256]))
@@ -178,6 +194,7 @@ import Testing
                 (JournalMessage("x", from: "\($0)"), nil as StreamPosition?)
             }
             _ = try await journal.perform(.receive(batch))
+            try await journal.perform(.fetched([1...3_000]))
             #expect(try await journal.perform(.deleteConsumer("jobs")))
             #expect(journal.statistics.inboxMessages > 10)
             while try await journal.perform(.review()) {}

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import JobQueue
+@testable import JobStorage
 @testable import Journal
 
 /// Journals of which a block reads as zeros, or as another block.

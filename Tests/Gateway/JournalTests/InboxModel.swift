@@ -39,6 +39,8 @@ struct InboxModel {
     var deadNext: UInt64 = 1
     var deleted: [Row] = []
     var places = 0
+    /// When a message was last deleted unread.
+    var unreadLostAt: Int64?
     /// For each topic with unread messages: since when none was fetched, and the last that was.
     var readers: [String?: (since: Int64, reached: UInt64)] = [:]
 
@@ -105,11 +107,12 @@ struct InboxModel {
             if !message.isTransient, !hasWork(consumer) { consumers[name]?.idleSince = now }
             consumers[name]?.waiting.insert(sequence)
         }
-        if isDurable, !rows.contains(where: { $0.isUnread && $0.message.topic == message.topic }) {
+        let isUnread = isDurable || !message.isTransient && message.carrier != "packet"
+        if isUnread, !rows.contains(where: { $0.isUnread && $0.message.topic == message.topic }) {
             readers[message.topic] = (now, 0)
         }
         rows.append(
-            Row(sequence: sequence, message: message, isDurable: isDurable, isUnread: isDurable)
+            Row(sequence: sequence, message: message, isDurable: isDurable, isUnread: isUnread)
         )
         return sequence
     }
@@ -197,6 +200,7 @@ struct InboxModel {
     private mutating func drop(_ row: Row) {
         rows.removeAll { $0.sequence == row.sequence }
         deleted.append(row)
+        if row.isUnread { unreadLostAt = now }
         for (name, var consumer) in consumers where consumer.waiting.remove(row.sequence) != nil {
             if row.message.isTransient {
                 consumer.untoldPings += 1
@@ -247,6 +251,14 @@ struct InboxModel {
         )
         var lease = Lease()
         lease.lost = consumer.takesPings ? consumer.untoldPings : 0
+        if consumers[name] == nil, start == .oldest, let unreadLostAt,
+            rows.contains(where: { row in
+                row.isUnread && consumer.wants(row.message)
+                    && readers[row.message.topic]?.since ?? .max <= unreadLostAt
+            })
+        {
+            lease.lost += UInt64(deleted.count(where: \.isUnread))
+        }
         (consumer.untoldPings, consumer.idleSince) = (0, now)
         consumers[name] = consumer
         let ends = now + Int64(seconds) * 1_000

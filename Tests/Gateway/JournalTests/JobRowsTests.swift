@@ -6,6 +6,7 @@ import JobSimulation
 import TestSupport
 import Testing
 
+@testable import JobStorage
 @testable import Journal
 
 extension JobStore {
@@ -22,7 +23,7 @@ extension JobStore {
 }
 
 extension JournalStore {
-    fileprivate func count(_ rows: String, of sum: String = "count(*)") async throws -> Int {
+    func count(_ rows: String, of sum: String = "count(*)") async throws -> Int {
         try await perform(
             .reading { journal throws(StorageFailure) in
                 try journal.connection.row("SELECT ifnull(\(sum), 0) FROM \(rows)")?.count(0) ?? 0
@@ -38,6 +39,16 @@ extension JournalStore {
     private static let used = "SELECT payload_number FROM job WHERE payload_number IS NOT NULL"
     private static let ids = JobSeries(5, count: 40)
     private static let keyedIDs = JobSeries(1 << 127 | 7 << 64 | 9 << 40 | 5, count: 40)
+    /// Two have one key, two the same lower half of it, and one the key of `keyedIDs`.
+    private static let loneIDs: [Job.ID] = [
+        id(key: 1, 9), id(key: 2, 9), id(key: 2, 8), id(key: 3, 9), id(key: 0x1_0000_0003, 9),
+        id(key: 7, 10), id(key: 8, 9),
+    ]
+
+    private static func id(key: Job.ID, _ payloads: Job.ID) -> Job.ID {
+        let bits: Job.ID = key << 64 | payloads << 40
+        return bits | 1 << 127 | 5
+    }
 
     /// The answers of a table to all queries.
     private struct Answers: Equatable {
@@ -46,7 +57,7 @@ extension JournalStore {
         var times: [Instant?] = []
         var counts: [Int] = []
         var sums: [[String: Int]] = []
-        var lastOfKey: Job.ID?
+        var lastOfKeys: [Job.ID?] = []
 
         init<Table: JobTable>(of table: inout Table, at now: Instant) throws(Table.Failure) {
             let limit = PageLimit(jobs: 30, rows: 1)
@@ -65,12 +76,12 @@ extension JournalStore {
                 position = page.last
             }
             counts += [all.filter(\.remembersKey).jobCount, table.tally.keys.count]
-            lastOfKey = try table.ids(withKeyOf: keyedIDs.start)?.upperBound
+            for id in loneIDs { lastOfKeys.append(try table.ids(withKeyOf: id)?.upperBound) }
             records = [all.flatMap(\.singles).sorted { $0.job.id < $1.job.id }]
             for record in records[0] {
                 payloads.append(try table.contents(record.ids).filter { $0 != nil })
             }
-            for id in ids.ids + keyedIDs.ids {
+            for id in ids.ids + keyedIDs.ids + loneIDs.sorted() {
                 records.append(try table.record(JobSeries(id)).map { [$0] } ?? [])
             }
             for (queue, member) in [("p", "a"), ("p", "b"), ("q", "a"), ("q", "b")] {
@@ -106,7 +117,8 @@ extension JournalStore {
 
     private static func change(_ chance: inout SplitMix64) -> Change {
         func one<Value>(of values: Value...) -> Value { values[chance.index(below: values.count)] }
-        let ids = one(of: ids, keyedIDs)
+        let lone = JobSeries(loneIDs[chance.index(below: loneIDs.count)])
+        let ids = one(of: ids, keyedIDs, lone)
         let first = chance.index(below: ids.count)
         // A made-up token of another queue leaves a tombstone amid the others.
         let isForeign = chance.index(below: 10) == 0
@@ -140,7 +152,7 @@ extension JournalStore {
         return (record, contents)
     }
 
-    @Test(arguments: 1...6 as ClosedRange<UInt64>)
+    @Test(arguments: 1...24 as ClosedRange<UInt64>)
     func `the rows answer as the simulation's table does, also after failures and restarts`(
         seed: UInt64
     ) async throws {
@@ -152,11 +164,14 @@ extension JournalStore {
                 let store = JobStore(journal)
                 for _ in 0..<12 {
                     // Changes that leave the job as it is are written later.
-                    let confirmed = model.records(after: nil, limit: 9).map { known in
-                        var record = known
-                        record.copies[0].state = chance.index(below: 2) == 0 ? .current : .behind
-                        return Change(record, nil)
-                    }
+                    let confirmed =
+                        (model.records(after: nil, limit: 9)
+                        + Self.loneIDs.compactMap { model.all[$0] }).map { known in
+                            var record = known
+                            record.copies[0].state =
+                                chance.index(below: 2) == 0 ? .current : .behind
+                            return Change(record, nil)
+                        }
                     let changes = confirmed + (0..<8).map { _ in Self.change(&chance) }
                     let writesAll = chance.index(below: 4) == 0
                     let now = Instant.origin + chance.part(of: .seconds(100))
@@ -181,13 +196,17 @@ extension JournalStore {
                     }
                     #expect(answers == Answers(of: &model, at: now), "seed \(seed)")
                 }
-                let review = try await store.change { rows throws(JobRows.Failure) in
+                let (review, apart) = try await store.change { rows throws(JobRows.Failure) in
                     try rows.writeAll()
-                    return try rows.nextRemoval()
+                    let logged = rows.memory.log.rows
+                    for row in logged { rows.memory.log.append(row, isContentNew: false) }
+                    let apart = logged.count { $0.contents?.size ?? 0 > StoredContents.inlineLimit }
+                    return (try rows.nextRemoval(), apart)
                 }
                 #expect(review ?? .distantFuture <= model.nextRemoval() ?? .distantFuture)
                 #expect(
-                    try await journal.count("job_payload WHERE number NOT IN (\(Self.used))") == 0
+                    try await journal.count("job_payload WHERE number NOT IN (\(Self.used))")
+                        == apart
                 )
             }
         }
@@ -330,7 +349,7 @@ extension JournalStore {
         }
     }
 
-    private static let alone = JobReplication(
+    static let alone = JobReplication(
         name: "a",
         run: 1,
         members: ["a": QueueMember(.holding, run: 1)],

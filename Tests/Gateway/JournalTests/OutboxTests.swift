@@ -39,6 +39,22 @@ struct OutboxTests {
         return copies.first?.status
     }
 
+    @Test func `a message without a ttl waits for years, until its wait is limited`() async throws {
+        let journal = try folder.open()
+        let day = Duration.seconds(86_400)
+        let posts = [("beta", nil), ("c", nil), ("beta", "key")].map { name, key in
+            OutboxPost([1], to: [name], as: name + (key ?? ""), ttl: nil, following: key)
+        }
+        _ = try await journal.perform(.post(posts))
+        folder.wall += 1_000 * 86_400_000
+        #expect(try await journal.perform(.expire(limit: 9)) == [])
+        try await journal.perform(.limitWait(for: "beta", to: day))
+        #expect(try await journal.perform(.recipients(limit: 9)).map(\.timeLeft) == [day, nil])
+        folder.wall += 86_400_000
+        #expect(try await journal.perform(.expire(limit: 9)).map(\.message) == ["beta"])
+        await journal.close()
+    }
+
     @Test func `a moved message gets the next number, and its choice ends with it`() async throws {
         let journal = try folder.open()
         let first = OutboxPost([1], to: ["beta"], as: "m", ttl: .seconds(60), following: "ключ")

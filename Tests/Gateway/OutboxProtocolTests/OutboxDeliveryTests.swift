@@ -88,7 +88,7 @@ import Testing
 
     @Test mutating func `a member that is away gets nothing until it is woken`() throws {
         isPresent = false
-        try offer([OutboxMessage(1)], .confirmed(nil))
+        try offer([OutboxMessage(1)], .confirmed(OutboxReply()))
         answer(.stored)
         #expect(outputs == [] && delivery.absent == ["a"] && delivery.nextDeadline == nil)
         isPresent = true
@@ -105,7 +105,7 @@ import Testing
     @Test mutating func `a full inbox gets small offers, at least once a second`() throws {
         var pauses: [Duration] = []
         for _ in 0..<9 {
-            try offer([OutboxMessage(1)], .inboxFull(held: 0, highest: 0))
+            try offer([OutboxMessage(1)], .partly(held: 0, highest: 0, .inboxFull))
             pauses.append(try pause())
         }
         #expect(pauses == [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000].map { .milliseconds($0) })
@@ -113,13 +113,9 @@ import Testing
         #expect(delivery.failure(for: "a", at: now) == .inboxFull && delivery.retries == 0)
     }
 
-    @Test mutating func `a batch that a member cannot read is sent once more, without topics`()
-        throws
-    {
-        try offer([OutboxMessage(1, topic: "mail")], .unreadable)
-        #expect(call?.messages == [OutboxMessage(1)])
-        try end(.unreadable)
-        #expect(request == .postpone(1, for: .seconds(1)))
+    @Test mutating func `a member that takes no batches gets its messages one by one`() throws {
+        try offer([OutboxMessage(1), OutboxMessage(2)], .notServed)
+        #expect(request == .sendAlone(OutboxMessage(1)) && delivery.retries == 0)
     }
 
     @Test mutating func `a closed journal is not asked again`() {

@@ -27,7 +27,7 @@ extension OutboxMessage {
     /// A window after message 1, filled with batches of one message whose calls have ended.
     private mutating func filled(
         time: Duration = .zero,
-        result: OutboxCallResult = .confirmed(nil)
+        result: OutboxCallResult = .confirmed(OutboxReply())
     ) -> OutboxWindow {
         var window = OutboxWindow(after: [OutboxMessage(1)], confirmedIn: time)
         while window.hasRoom(depth: 16, context.budget),
@@ -64,7 +64,8 @@ extension OutboxMessage {
     }
 
     @Test(arguments: [
-        (OutboxCallResult.unknownMethod, 1), (.outOfOrder, 1), (.inboxFull(held: 0, highest: 1), 2),
+        (OutboxCallResult.notServed, 1), (.outOfOrder, 1),
+        (.partly(held: 0, highest: 1, .inboxFull), 2),
         (.failed, 17), (.busy, 17),
     ])
     mutating func `only batches that the recipient may have count as tried`(

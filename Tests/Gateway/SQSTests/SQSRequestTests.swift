@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayAPI
 import JobQueue
 import TestSupport
 import Testing
@@ -78,6 +79,10 @@ import WireSecurity
             #"{"deadLetterTargetArn":"dead","maxReceiveCount":3}"#, .invalidParameterValue,
             "value for deadLetterTargetArn"
         ),
+        (
+            #"{"deadLetterTargetArn":"arn:aws:sqs:r:1:a/b","maxReceiveCount":3}"#,
+            .invalidParameterValue, "value for deadLetterTargetArn"
+        ),
     ]
 
     @Test(arguments: policies)
@@ -91,21 +96,29 @@ import WireSecurity
     }
 
     @Test(arguments: ["3", #""3""#])
-    func `a redrive policy sets the attempts, and an empty one removes them`(count: String) throws {
+    func `a redrive policy sets two settings, and an empty one removes them`(count: String) throws {
         let three = try attributes([
             "RedrivePolicy": #"{\#(Self.target),"maxReceiveCount":\#(count)}"#
         ])
         let change: SettingsChange = three.change(revision: 1)
-        #expect(change.fields == [.attempts] && change.values?.defaults.attemptLimit == 3)
+        #expect(change.fields == [.attempts, .deadLetterQueue])
+        #expect(change.values?.defaults.attemptLimit == 3)
+        #expect(change.values?.deadLetterQueue == "dead")
         let off = try attributes(["RedrivePolicy": ""])
-        #expect(off.change(revision: 1).fields == [.attempts])
-        #expect(off.change(revision: 1).values?.defaults.attemptLimit == nil)
+        #expect(off.change(revision: 1).fields == change.fields)
+        #expect(off.change(revision: 1).values == QueueSettings())
 
         // A creation changes no setting that the queue has.
         var settings = QueueSettings()
         settings.defaults.attemptLimit = 5
         #expect(three.conflict(with: settings) == "RedrivePolicy")
         #expect(three.conflict(with: change.values) == nil && off.conflict(with: settings) == nil)
+        #expect(
+            three.missing(in: settings, isNew: false).redrive == .on(attempts: 5, target: "dead")
+        )
+        settings.defaults.attemptLimit = 3
+        settings.deadLetterQueue = "other"
+        #expect(three.conflict(with: settings) == "RedrivePolicy")
         for wanted in [three, off] { #expect(wanted.missing(in: settings, isNew: false).isEmpty) }
         #expect(three.missing(in: nil, isNew: false) == three)
     }

@@ -4,7 +4,7 @@ import Simulation
 import TestSupport
 import Testing
 
-/// The doctor on drawn faults; `scripts/simulate doctor` draws a thousand, in larger clusters.
+/// The doctor on drawn faults; `scripts/soak --doctor` runs such draws with real nodes.
 @Suite(.scoped) struct DoctorTests {
     private static func scores(faults: Int, seeds: ClosedRange<UInt64>) -> [DoctorDraw.Score] {
         seeds.map { seed in

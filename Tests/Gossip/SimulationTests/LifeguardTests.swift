@@ -36,7 +36,8 @@ import Testing
     }
 
     @Test(.whenAsked) func `every part of Lifeguard changes what a cluster does`() {
-        let traffic = LifeguardGrid.ablations.map { parts in
+        let all: [LifeguardParts] = [[], .awareness, .dynamicSuspicion, .buddy, .all]
+        let traffic = all.map { parts in
             counts(with: parts, lasting: .seconds(20)).traffic
         }
         for (index, one) in traffic.enumerated() {

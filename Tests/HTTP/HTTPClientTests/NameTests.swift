@@ -25,6 +25,11 @@ private func addresses(_ hosts: [String]) -> [SocketAddress] {
         #expect(slots.addresses(in: 1).isEmpty)
     }
 
+    @Test func `a server that moves keeps its slot, also if a lower one is free`() {
+        let slots = slots(after: ["10.0.0.1", "10.0.0.2"], ["10.0.0.2"], ["10.0.0.9"])
+        #expect(slots.servers.mapValues(\.host) == [1: "10.0.0.9"])
+    }
+
     @Test func `a host with both families is one server, in the resolver's order`() {
         let slots = slots(after: ["fd00::1", "10.0.0.1"])
         #expect(slots.servers.count == 1)
@@ -46,6 +51,31 @@ private func addresses(_ hosts: [String]) -> [SocketAddress] {
     }
 }
 
+@Suite(.scoped) struct AnswerRotationTests {
+    private var rotation = AnswerRotation()
+
+    private mutating func hosts(for numbers: [Int], at second: Int) -> [String] {
+        rotation.steady(addresses(numbers.map { "10.0.0.\($0)" }), at: at(second * 1_000))
+            .map(\.host)
+    }
+
+    @Test mutating func `a name that changes now and then is followed at once`() {
+        for second in 0..<40 {
+            #expect(hosts(for: [second / 2], at: second) == ["10.0.0.\(second / 2)"])
+        }
+    }
+
+    @Test mutating func `a sample stays until it refuses, or is not named any more`() {
+        for second in 0..<10 { _ = hosts(for: [second % 3], at: second) }
+        let kept = hosts(for: [1], at: 10)
+        for second in 11..<100 { #expect(hosts(for: [second % 3], at: second) == kept) }
+        rotation.distrust(addresses(kept))
+        #expect(hosts(for: [7], at: 100) == ["10.0.0.7"])
+        for second in 101..<130 { #expect(hosts(for: [second % 3], at: second) == ["10.0.0.7"]) }
+        #expect(hosts(for: [8], at: 130) == ["10.0.0.8"])
+    }
+}
+
 /// When a new connection may go to the addresses of a name; times are in milliseconds.
 @Suite(.scoped) struct AddressTrustTests {
     private struct Name {
@@ -54,11 +84,17 @@ private func addresses(_ hosts: [String]) -> [SocketAddress] {
 
         init() { lookUp(from: 0, to: 1) }
 
-        mutating func lookUp(from start: Int, to end: Int, failing code: Int32? = nil) {
+        mutating func lookUp(
+            from start: Int,
+            to end: Int,
+            failing code: Int32? = nil,
+            isGone: Bool = false
+        ) {
             lookups.begin(at: at(start))
             let failure = code.map { HostLookup.Failure(code: $0, cause: Errno(code: 0)) }
             lookups.end(
                 with: failure.map { .failure($0) } ?? .success(addresses(["10.0.0.1"])),
+                isGone: isGone,
                 at: at(end)
             )
         }
@@ -118,8 +154,26 @@ private func addresses(_ hosts: [String]) -> [SocketAddress] {
 
     @Test func `a name that is gone has no address`() {
         var name = Name()
-        name.lookUp(from: 1_000, to: 1_001, failing: EAI_NONAME)
+        name.lookUp(from: 1_000, to: 1_001, failing: EAI_NONAME, isGone: true)
         #expect(name.isDenied(1_001) && name.lookups.facts(at: at(9_000)) == NameFacts())
+    }
+
+    @Test func `a code of the resolver alone takes no address away`() {
+        var name = Name()
+        name.lookUp(from: 1_000, to: 1_001, failing: EAI_NONAME)
+        #expect(name.verdict(1_001) == .provisional)
+        #expect(name.lookups.facts(at: at(9_000)).isUnconfirmed)
+    }
+
+    @Test func `no visitor waits for a resolver that is always slow`() {
+        var name = Name()
+        for second in 1...3 {
+            #expect(name.verdict(second * 1_000) == .needsLookup)
+            name.lookUp(from: second * 1_000, to: second * 1_000 + 50)
+        }
+        #expect(name.verdict(4_000) == .provisional)
+        name.lookUp(from: 4_000, to: 4_001)
+        #expect(name.verdict(5_000) == .needsLookup)
     }
 
     @Test func `lookups come five a second after a burst`() {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import HTTPServer
 import Logging
 import TestSupport
 import Testing
+
+@testable import HTTPServer
 
 /// The start and the end of a server.
 @Suite(.scoped) struct LifeTests {
@@ -41,6 +42,20 @@ import Testing
                     logger: .silent
                 )
             }
+        }
+    }
+
+    @Test func `a burst of connections is dealt out evenly, also at a unix socket`() async throws {
+        for address in [
+            ListenAddress.tcp(host: "127.0.0.1", port: 0), .unix(path: Temporary.path()),
+        ] {
+            var settings = ServerSettings(address: address)
+            settings.threads = 4
+            let server = try Server.start(settings, router: testRouter(Stage()), logger: .silent)
+            TestScope.atEnd { await server.shutdown(grace: .zero) }
+            let clients = try (0..<32).map { _ in try TestConnection(server.boundAddress) }
+            try eventually { server.statistics.connectionsOpen == clients.count }
+            try eventually { server.loops.allSatisfy { (6...10).contains($0.load) } }
         }
     }
 

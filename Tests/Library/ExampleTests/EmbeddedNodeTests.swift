@@ -46,7 +46,8 @@ import Testing
     private func start(_ name: String, joining address: String? = nil) throws -> RunningProgram {
         let program = try TestProgram("embedded-node")
         return try TestProgram(path: "/usr/bin/stdbuf").start(
-            ["-oL", program.path, name, "0"] + (address.map { [$0] } ?? [])
+            ["-oL", program.path, name, "0"] + (address.map { [$0] } ?? []),
+            environment: ["PINGD_KEY": TestKey.text]
         )
     }
 }
@@ -88,7 +89,8 @@ import Testing
     private func start(_ name: String, joining address: String? = nil) throws -> RunningProgram {
         let program = try TestProgram("calling-node")
         return try TestProgram(path: "/usr/bin/stdbuf").start(
-            ["-oL", program.path, name, "0"] + (address.map { [$0] } ?? [])
+            ["-oL", program.path, name, "0"] + (address.map { [$0] } ?? []),
+            environment: ["PINGD_KEY": TestKey.text]
         )
     }
 }
@@ -97,7 +99,8 @@ import Testing
     @Test(.unlabelled) func `the example plays ping-pong with a pingd`() throws {
         let pingd = try NodeProcess("alice", ["--ping", "100ms"])
         let example = try TestProgram(path: "/usr/bin/stdbuf").start(
-            ["-oL", try TestProgram("ping-pong").path, "bob", "0", pingd.address]
+            ["-oL", try TestProgram("ping-pong").path, "bob", "0", pingd.address],
+            environment: ["PINGD_KEY": TestKey.text]
         )
         #expect(example.output.wait(for: #"Ball(key: "ping""#) != nil, "\(example.errors.text)")
         #expect(pingd.program.output.wait(for: "key=pong") != nil, "\(pingd.program.output.text)")

@@ -38,7 +38,7 @@ import Testing
         let second = try await Cluster.node("second") { $0.keys = [new] }
         let report = await second.join([first.boundAddress])
         #expect(report.contacted == 0)
-        #expect(report.failures.first?.reason.contains("the key or the label differs") == true)
+        #expect(report.failures.first?.reason.contains("the cluster has another key") == true)
         let counters = try #require(await first.report()).counters
         #expect(counters.contains { $0.name == "dropped-stream-no-key-fits" && $0.value > 0 })
     }

@@ -52,7 +52,7 @@ import Testing
         let single = try await plain.send([1], to: .everyoneElse, topic: "a")
         let batch = try await plain.send(batch: [BatchMessage([1], to: .everyoneElse, topic: "a")])
         let copies = single + batch.incomplete.map(\.delivery)
-        #expect(copies.map(\.failure) == [.unusableAddress, .unusableAddress])
+        #expect(copies.map(\.failure) == [.noLane, .noLane])
         #expect(copies.allSatisfy { $0.description.hasSuffix("its topic needs a lane") })
         await #expect(throws: SendError.payloadTooLarge(limit: 1 << 20)) {
             let payload = [UInt8](repeating: 0, count: 1 << 20 + 1)

@@ -70,7 +70,11 @@ import Testing
         }
         try await second.updateMetadata([1])
         try await first.waits { $0.member(named: "second")?.metadata == [1] }
-        await first.publishesMetrics()
+        // The join can be over before the first round of gossip.
+        try await eventually {
+            await first.publishesMetrics()
+            return !metrics["memberlist.gossip"].isEmpty
+        }
         func sum(_ name: String) -> Int64 { metrics["memberlist.\(name)"].reduce(0, +) }
         #expect(sum("tcp.accept") >= 1)
         #expect(sum("tcp.connect") >= 1)
@@ -80,7 +84,6 @@ import Testing
         ] {
             #expect(sum(name) > 0, "\(name)")
         }
-        #expect(!metrics["memberlist.gossip"].isEmpty)
         #expect(!metrics["memberlist.queue.broadcasts"].isEmpty)
         #expect(metrics["memberlist.health.score"].first == 0)
         #expect(metrics["memberlist.node.instances{node_state=alive}"].last == 2)

@@ -20,14 +20,16 @@ import Testing
         keys: [String] = [],
         others: String = "",
         complete: Bool = true,
-        dead: String = ""
+        dead: String = "",
+        left: String = ""
     ) -> String {
         let ring = keys.enumerated().map { index, key in
             #"{"id":"\#(key)","primary":\#(index == 0),"bits":256}"#
         }
         let named = id.map { #""id":"\#($0)","# } ?? ""
         return #"{\#(named)"complete":\#(complete),"members":[{"name":"web1","status":"done","#
-            + #""keys":[\#(ring.joined(separator: ","))]}\#(others)],"dead":[\#(dead)]}"#
+            + #""keys":[\#(ring.joined(separator: ","))]}\#(others)],"#
+            + #""dead":[\#(dead)],"left":[\#(left)]}"#
     }
 
     private static let stock = #",{"name":"stock","status":"unable","reason":"It is no pingd."}"#
@@ -117,8 +119,8 @@ import Testing
     }
 
     @Test func `a rotation clears a crowded ring first, and names who may be locked out`() throws {
-        let body = Self.answer(id: "new1", keys: ["k0", "k1", "k2", "k3", "k4"]).dropLast()
-        let server = try CannedServer(.json(body + #","left":["web7"]}"#))
+        let body = Self.answer(id: "new1", keys: ["k0", "k1", "k2", "k3", "k4"], left: #""web7""#)
+        let server = try CannedServer(.json(body))
         let outcome = try run(["keys", "rotate"], server)
         let steps = server.requests.dropFirst().map {
             $0.hasPrefix("POST") ? "+" : $0.dropFirst(16).prefix(2)
@@ -128,16 +130,12 @@ import Testing
         #expect(outcome.errors.contains("-keyring-file: web1"))
     }
 
-    @Test func `a person is asked before a rotation that a restart would undo`() throws {
+    @Test func `a rotation that a restart would undo does not begin`() throws {
         let unsaved = #",{"name":"web2","status":"done","saved":false}"#
         let server = try CannedServer(.json(Self.answer(id: "new1", keys: ["k"], others: unsaved)))
-        let command = "\(try TestProgram("pingctl").path) keys rotate --url \(server.url)"
-        let typed = try TestProgram(path: "/usr/bin/script").run(
-            ["-qec", "sh -c 'set -m; \(command); exit $?'", Temporary.emptyFile()],
-            input: "n\n"
-        )
-        #expect(typed.status == 1 && typed.output.contains("web2") && server.requests.count == 1)
-        #expect(try run(["keys", "rotate"], server).status == 0)
+        let outcome = try run(["keys", "rotate"], server)
+        #expect(outcome.status == 1 && outcome.errors.contains("restart: web2;"))
+        #expect(server.requests.count == 1)
     }
 
     @Test func `a rotation does not begin beside a member that tells no keys`() throws {
@@ -161,15 +159,6 @@ import Testing
             let outcome = try run(["keys"] + words, server)
             #expect(outcome.status == 0 && outcome.errors.hasPrefix("pingctl: The WAN.\n"))
         }
-    }
-
-    @Test func `an older node is told apart from a mistake`() throws {
-        let server = try CannedServer(
-            .problem(400, "invalid-request", detail: "x", more: #","field":"scope""#)
-        )
-        let outcome = try run(["keys", "--all"], server)
-        #expect(outcome.status == 69)
-        #expect(outcome.errors.contains("update its pingd"))
     }
 }
 

@@ -188,10 +188,6 @@ import Testing
         #expect(primary.status == 1)
         #expect(try ids(node.ask(["keys", "remove", both[0]])) == [both[1]])
         #expect(try node.ask(["keys", "use", "0000000000000000"]).status == 1)
-        let open = try NodeProcess("node2")
-        let refused = try open.ask(["keys"])
-        #expect(refused.status == 1)
-        #expect(refused.errors.contains("does not encrypt"))
     }
 
     @Test func `a stream goes on when the node has been started anew, and says what is lost`()

@@ -34,7 +34,7 @@ import Testing
             ["force-leave", "x"],
             "unknown command \"force-leave\"; use pingctl forget"
         ),
-        (["logs"], "unknown command \"logs\"; use pingctl history"),
+        (["logs"], "unknown command \"logs\"; use pingctl requests or pingctl history"),
         (["nonsense"], "unknown command \"nonsense\" (see pingctl --help)"),
         (["history", "--limit", "0"], "--limit must be at least 1"),
         (["forget"], "missing expected argument '<name> ...'"),

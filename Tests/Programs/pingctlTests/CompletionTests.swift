@@ -62,7 +62,7 @@ import Testing
             complete_words pingctl consume --url \(node.url) --queue o
             complete_words pingctl mem
             complete_words pingctl members --wa
-            complete_words pingd --gossip-in
+            complete_words pingd --gossip-int
             """
         let outcome = try TestProgram(path: "/usr/bin/bash").run(
             ["--norc", "-c", script],
@@ -77,7 +77,7 @@ import Testing
                 "pingctl ping --url \(node.url) no: node-17",
                 "pingctl send --url \(node.url) --to : node-17",
                 "pingctl consume --url \(node.url) --queue o: orders", "pingctl mem: members",
-                "pingctl members --wa: --watch", "pingd --gossip-in: --gossip-interval",
+                "pingctl members --wa: --watch", "pingd --gossip-int: --gossip-interval",
             ]
         )
     }
@@ -93,7 +93,7 @@ import Testing
             ),
             ("pingctl memb", "pingctl members"),
             ("pingctl members --wat", "pingctl members --watch"),
-            ("pingd --gossip-in", "pingd --gossip-interval"),
+            ("pingd --gossip-int", "pingd --gossip-interval"),
         ] {
             try shell.type(typed)
             try shell.wait("what was typed") { $0.contains("ready> " + typed) }

@@ -27,15 +27,13 @@ import YAMLText
         #expect(try ContextFile(parsing: other) == file)
     }
 
-    @Test(arguments: [String.Encoding.utf8, .utf16, .utf16LittleEndian])
-    func `a file that Windows saved keeps its contexts`(encoding: String.Encoding) throws {
+    @Test func `a file that Windows saved keeps its contexts`() throws {
         let folder = try TemporaryFolder()
-        let text = "# My nodes\r\ncurrent: prod\r\ncontexts:\r\n  prod:\r\n    url: x:1\r\n"
+        let text = "\u{FEFF}# My nodes\r\ncurrent: prod\r\ncontexts:\r\n  prod:\r\n    url: x:1\r\n"
         let directory = folder.path + "/.config/pingctl"
         let files = FileManager.default
         try files.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        try Data(#require(text.data(using: encoding)))
-            .write(to: URL(filePath: directory + "/config.yaml"))
+        try Data(text.utf8).write(to: URL(filePath: directory + "/config.yaml"))
         let store = ContextStore(environment: ["HOME": folder.path])
         var file = try store.read()
         file.put(NodeContext(name: "other", url: "y:1"))

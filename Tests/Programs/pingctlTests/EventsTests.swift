@@ -171,14 +171,12 @@ import Testing
         #expect(outcome.errors.contains("larger than 1 MiB"))
     }
 
-    @Test func `a terminal peeks, and asks a node that cannot do that without`() throws {
-        let server = try server(
-            .problem(400, "invalid-request", detail: "Unknown.", more: #","field":"peek""#)
-        )
+    @Test func `a terminal only peeks`() throws {
+        let server = try server()
         let command = "\(try TestProgram("pingctl").path) events -o ndjson --url \(server.url)"
         _ = try TestProgram(path: "/usr/bin/script").run(["-qec", command, Temporary.emptyFile()])
         let targets = server.requests.map { $0.split(separator: " ")[1] }
-        #expect(targets == ["/events?peek=true", "/events"])
+        #expect(targets == ["/events?peek=true"])
     }
 
     @Test func `types travel in the query`() throws {

@@ -68,16 +68,17 @@ import Testing
         #expect(server.requests.count == 1)
     }
 
-    @Test func `filters travel in the query, and days become hours`() throws {
+    @Test func `filters travel in the query`() throws {
         let server = try CannedServer(.json(Self.history))
         let words = [
             "history", "--since", "7d", "--member", "web 3", "--type", "member-dead", "--type",
             "member-leave", "--limit", "5",
         ]
         #expect(try run(words, server).status == 0)
-        let target = "/history?member=web%203&since=168h&types=member-dead%2Cmember-leave&limit=5"
+        let target =
+            "/history?member=web%203&since=7d&types=member-dead%2Cmember-leave&scope=cluster"
+            + "&limit=5"
         #expect(server.requests[0].hasPrefix("GET \(target) HTTP/1.1"))
-        #expect(["1h", "1h30m", "xd"].map(HistoryCommand.inOneUnit) == ["1h", "90m", "xd"])
     }
 
     @Test func `a member is shown in full, with its cause and what led to it`() throws {
@@ -125,10 +126,11 @@ import Testing
                 return .json(#"{"name":"any","listed":true,"outboxes":[],"notKnown":[]}"#)
             }
             if request.hasPrefix("POST /members/web3/forget ") {
-                return .json(#"{"name":"web3","forgotten":["web1","web2"],"silent":["web4"]}"#)
+                let rest = #""silent":["web4"],"cancelled":[]"#
+                return .json(#"{"name":"web3","forgotten":["web1","web2"],\#(rest)}"#)
             }
             if request.hasPrefix("POST /members/web5/forget ") {
-                return .json(#"{"name":"web5","forgotten":["web1"],"silent":[]}"#)
+                return .json(#"{"name":"web5","forgotten":["web1"],"silent":[],"cancelled":[]}"#)
             }
             return unknown("wb3")
         }

@@ -19,20 +19,10 @@ import Testing
         return lines
     }
 
-    private static func wide(_ text: String, isBigEndian: Bool) -> [UInt8] {
-        text.utf16.flatMap { unit -> [UInt8] in
-            let bytes: [UInt8] = [UInt8(unit >> 8), UInt8(unit & 0xFF)]
-            return isBigEndian ? bytes : bytes.reversed()
-        }
-    }
-
-    @Test(arguments: ["\n", "\r\n", "\r"], ["", "\u{FEFF}"])
-    func `every encoding and end of line gives the same lines`(end: String, mark: String) throws {
-        let text = mark + ["one", "", "Grüße 🎉 \u{10A}", "last"].joined(separator: end)
-        let forms = [Array(text.utf8)] + [false, true].map { Self.wide(text, isBigEndian: $0) }
-        for bytes in forms {
-            #expect(try Self.lines(of: bytes) == ["1 one", "3 Grüße 🎉 \u{10A}", "4 last"])
-        }
+    @Test(arguments: ["\n", "\r\n", "\r"])
+    func `every end of line gives the same lines`(end: String) throws {
+        let text = ["one", "", "Grüße 🎉 \u{10A}", "last"].joined(separator: end)
+        #expect(try Self.lines(of: text.utf8) == ["1 one", "3 Grüße 🎉 \u{10A}", "4 last"])
     }
 
     @Test func `a CR ends lines only in an input without line feeds, however long`() throws {
@@ -41,21 +31,8 @@ import Testing
         #expect(try Self.lines(of: String(repeating: line, count: 3_000).utf8).count == 3_000)
     }
 
-    @Test func `UTF-16 may be cut anywhere`() {
-        var (decoder, text) = (InputDecoder(), [UInt8]())
-        for piece in Self.wide("\u{FEFF}a🎉\n", isBigEndian: false).map({ [$0] }) + [[]] {
-            piece.withUnsafeBufferPointer { decoder.decode($0, to: &text) }
-        }
-        #expect(text == Array("a🎉\n".utf8) && !decoder.isInvalid)
-    }
-
-    @Test(
-        arguments: [
-            [0xFF, 0xFE, 0, 0, 0x61, 0, 0, 0], [0xFF, 0xFE, 0x61, 0, 0x62],
-            [0xFF, 0xFE, 0x61, 0, 0, 0xD8, 0x61, 0],
-        ] as [[UInt8]]
-    )
-    func `UTF-32 and broken UTF-16 are refused`(bytes: [UInt8]) {
+    @Test(arguments: [[0xFF, 0xFE, 0x61, 0], [0xFE, 0xFF, 0, 0x61], [0x61, 0], [0, 0x61]])
+    func `a file in UTF-16 is refused, with or without a mark`(bytes: [UInt8]) {
         #expect(throws: PingctlError.self) { try Self.lines(of: bytes) }
     }
 }

@@ -71,7 +71,7 @@ import Wire
     @Test func `without an answer the members are not known, and not none`() throws {
         let outcome = try inspect(TestPort.address(), "-o", "json")
         let found = try body(outcome)
-        #expect(outcome.status == 2 && found.verdict == "unknown" && !found.ok)
+        #expect(outcome.status == 2 && found.verdict == .unknown && !found.ok)
         #expect(found.members == nil && found.counts == nil)
         #expect(found.silent.map(\.reason) == ["cannot connect: Connection refused"])
     }
@@ -81,7 +81,9 @@ import Wire
     {
         let address = try member("last", state: [])
         let page = try inspect(address, "--no-ping")
-        #expect(page.status == 0 && page.output.contains("all is well with the 1 listed member:"))
+        #expect(
+            page.status == 0 && page.output.contains("no problems found with the 1 listed member:")
+        )
         #expect(page.output.contains("unseen   Members that ended more than half a minute ago"))
         #expect(try body(inspect(address, "--no-ping", "--json")).unseen.count == 2)
     }

@@ -143,7 +143,7 @@ import Testing
         }
         try node.add(2)
         let first = try node.ask("POST /queues/q/purge", body: #"{"states":["delayed"]}"#)
-        let cutoff = try #require(try first.decoded(PurgedJobsBody.self).cutoff)
+        let cutoff = try first.decoded(PurgedJobsBody.self).cutoff
         let start = ContinuousClock.now
         try eventually("the cutoff's tolerance to pass") { .now - start > .milliseconds(100) }
         try node.add(3)
@@ -204,22 +204,9 @@ import Testing
     @Test func `a queue that has the name of a newer command is listed as before`() throws {
         let node = try NodeProcess.holder("one")
         try node.add(2, to: "jobs")
-        #expect(try node.run("queues jobs --columns waiting").output == "WAITING\n2\n")
+        #expect(try node.run("queues list jobs --columns waiting").output == "WAITING\n2\n")
         #expect(try ids("jobs jobs", at: node).count == 2)
-        #expect(try node.run("queues purge").errors.contains("pingctl queues purge QUEUE"))
-    }
-
-    @Test(arguments: ["jobs q", "show q 17", "cancel q 17", "purge q", "settings q", "pause q"])
-    func `a node of 0.5.0 is named for the upgrade`(command: String) throws {
-        let server = try CannedServer { _, request in
-            if request.hasPrefix("GET /self") { return .json(Samples.node("old")) }
-            return request.hasPrefix("GET /queues/q/jobs?")
-                ? .problem(405, "method-not-allowed", detail: "Use POST.")
-                : .problem(404, "not-found", detail: "No such path.")
-        }
-        let words = "queues \(command) --url \(server.url)".split(separator: " ").map(String.init)
-        let outcome = try TestProgram("pingctl").run(words)
-        #expect(outcome.status == 69 && outcome.errors.contains("too old to show or steer jobs"))
+        try node.run("queues purge", exitingWith: 64)
     }
 
     @Test func `one large payload does not widen the rows of other jobs`() {

@@ -236,29 +236,6 @@ import Testing
         #expect(server.requests[1].hasPrefix("POST /queues/q/extend?lease=2s&"))
     }
 
-    @Test(arguments: [
-        (400, "invalid-request", "", "the node is too old to keep the errors"),
-        (400, "invalid-request", "--no-retry-exit 3", "the same: the node is too old"),
-        (409, "holder-outdated", "--no-retry-exit 3", "the same: the holder of q is too old"),
-    ])
-    func `a job is released without what 0.5.0 refuses, and the worker says so`(
-        status: Int,
-        code: String,
-        options: String,
-        sentence: String
-    ) throws {
-        let server = try CannedServer { count, request in
-            guard count > 0 else { return .json(Self.lease(attempt: 1)) }
-            return request.hasSuffix(#"{"tokens":["t"]}"#)
-                ? .json(Self.done)
-                : .problem(status, code, detail: ReleasedWords.unknownField + " error.")
-        }
-        let busy = try worker(at: server.url, options + " --count 1", "exit 3")
-        #expect(try busy.waitForExit() == 1)
-        #expect(busy.errors.waitForEnd().contains(sentence))
-        #expect(server.requests.count { $0.hasPrefix("POST /queues/q/release ") } == 2)
-    }
-
     private static let done = #"{"done":1,"expired":[]}"#
 
     /// The answer to a lease, with one job that has two attempts.

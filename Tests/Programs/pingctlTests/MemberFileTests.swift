@@ -111,7 +111,7 @@ import Testing
     /// `<` and `>` stand for the marks.
     @Test(arguments: [
         ("", "<\nnew\n>\n"), ("a\r\n<\r\nold\r\n>\r\nb\r\n", "a\r\n<\r\nnew\r\n>\r\nb\r\n"),
-        ("a\r\n", "a\r\n<\r\nnew\r\n>\r\n"), ("\u{FEFF}< \nold\n>", "\u{FEFF}<\nnew\n>\n"),
+        ("a\r\n", "a\r\n<\r\nnew\r\n>\r\n"), ("< \nold\n>", "<\nnew\n>\n"),
         ("a\n<\r\nold\r\n>\r\nb\n<\nold\n>\n", "a\nb\n<\nnew\n>\n"),
         ("<\nmine\n<\nold\n>\n", "<\nmine\n<\nnew\n>\n"),
     ])
@@ -125,41 +125,21 @@ import Testing
 
     // MARK: A node that has not found its cluster
 
-    private static func list(_ names: [String], complete: Bool?) -> CannedServer.Answer {
-        let field = complete.map { "\"complete\":\($0)," } ?? ""
+    private static func list(_ names: [String], complete: Bool) -> CannedServer.Answer {
+        let field = "\"complete\":\(complete),"
         let body = Samples.members(names.map { Samples.member($0) })
         return .json(body.replacingOccurrences(of: "\"complete\":true,", with: field))
     }
 
-    private static func unready(_ reason: String) -> CannedServer.Answer {
-        .json(#"{"status":"unavailable","reason":"\#(reason)"}"#, status: "503 Unavailable")
-    }
-
-    @Test(arguments: [false, nil])
-    func `a list that is not complete is shown with a warning, and not written`(
-        complete: Bool?
-    ) throws {
-        let server = try CannedServer { _, request in
-            request.hasPrefix("GET /readyz")
-                ? Self.unready("The node has not reached another member of the cluster yet.")
-                : Self.list(["a"], complete: complete)
-        }
+    @Test func `a list that is not complete is shown with a warning, and not written`() throws {
+        let server = try CannedServer(Self.list(["a"], complete: false))
         let file = try TemporaryFolder().write("old\n", to: "members")
         let outcome = try run(["-o", "hosts", "--file", file, "--", "echo", "run"], server)
         #expect(outcome.status == 75 && outcome.output == "", "\(outcome)")
         #expect(try String(contentsOfFile: file, encoding: .utf8) == "old\n")
         let shown = try run(["-o", "name"], server)
-        #expect(shown.status == 0 && shown.output == "a\n")
+        #expect(shown.status == 2 && shown.output == "a\n")
         #expect(shown.errors.contains("node1 has not found its cluster"))
-    }
-
-    @Test func `an older node is asked for its members after it is known to have joined`() throws {
-        let answers = [
-            Self.list([], complete: nil), Self.unready("Messages cannot be stored."),
-            Self.list(["a"], complete: nil),
-        ]
-        let server = try CannedServer { count in answers[min(count, 2)] }
-        #expect(try run(["-o", "template={{name}}"], server).output == "a\n")
     }
 
     @Test func `--watch waits for a complete list, and says so once`() throws {

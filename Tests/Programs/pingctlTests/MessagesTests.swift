@@ -53,21 +53,6 @@ import Testing
         #expect(server.requests[1].hasPrefix("GET /messages?after=3&limit=1000&peek=true HTTP/1.1"))
     }
 
-    @Test func `a node that cannot peek is asked without`() throws {
-        let refusal =
-            #"{"type":"about:blank","title":"Bad Request","status":400,"detail":"Unknown.","#
-            + #""code":"invalid-request","retryable":false,"field":"peek"}"#
-        let server = try CannedServer { count, request in
-            request.contains("peek")
-                ? .json(refusal, status: "400 Bad Request")
-                : .json(Self.page(count == 1 ? [Self.first] : [], next: 2))
-        }
-        #expect(
-            try run(["-o", "ndjson"], server)
-                == .init(status: 0, output: Self.first + "\n", errors: "")
-        )
-    }
-
     @Test func `pages come over one connection, and end with the limit`() throws {
         let server = try CannedServer { count in
             .keptJSON(Self.page([[Self.first, Self.second, Self.third][count]], next: count + 2))

@@ -113,7 +113,7 @@ import Testing
     @Test func `the port of an HTTP API is told from a gossip port`() throws {
         let result =
             #"{"address":"a:8946","status":"failed","#
-            + #""error":"the answer cannot be understood: type 72 is unknown here"}"#
+            + #""error":"that is the port of an HTTP API"}"#
         let server = try CannedServer(
             .problem(
                 502,
@@ -241,7 +241,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["", "AAEC", "not base64 at all", "AAECAwQFBgcICQoLDA0ODw", "\u{0}"])
+    @Test(arguments: ["", "AAEC", "not base64 at all", "AAECAwQFBgcICQoLDA0ODw", "\u{1}"])
     func `what is no key is not sent away, nor shown`(text: String) throws {
         let server = try CannedServer(.json(Self.keys(saved: true)))
         let outcome = try run(["keys", "install", "-"], server, input: text)

@@ -87,14 +87,15 @@ import Testing
         #expect(server.requests[0].contains("\r\nAccept: application/json"))
     }
 
-    @Test func `a refusal is said, and an older node is named as such`() throws {
+    @Test func `a refusal is said, and a node that lacks the path is named as older`() throws {
         let refused = try CannedServer(.problem(413, "payload-too-large", detail: "too much"))
         let outcome = try run(["query", "load"], refused)
         let sentence = "pingctl: too much (send less data)\n"
         #expect(outcome == .init(status: 64, output: "", errors: sentence))
         let old = try CannedServer(.problem(404, "not-found", detail: "nothing"))
-        for command in ["event", "query"] {
-            let outcome = try run([command, "load"], old)
+        for command in ["event load", "query load", "status", "queues jobs q", "outbox"] {
+            let words = command.split(separator: " ")
+            let outcome = try run(words.map(String.init), old)
             #expect(outcome.status == 69 && outcome.errors.contains("update its pingd"))
         }
     }

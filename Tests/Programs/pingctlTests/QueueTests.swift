@@ -98,13 +98,34 @@ import Testing
         #expect(try nodes[0].run("leave --yes", exitingWith: 2).errors.contains(warning))
     }
 
-    @Test func `a first node does not know the queues behind its silent join address`() throws {
+    @Test func `a first node does not answer for the cluster behind its silent join address`()
+        throws
+    {
         let (own, other) = (TestPort.address(), TestPort.address())
-        let first = try NodeProcess.holder("one", ["--bind", own, "--join", "\(own),\(other)"])
+        let first = try NodeProcess.holder(
+            "one",
+            ["--bind", own, "--join", "\(own),\(other)", "--service", "own=file:/usr"]
+        )
+        try first.run("services own", exitingWith: 2)
         #expect(try first.run("queues", exitingWith: 2).errors.contains(other))
+        try first.run("send --queue q job")
+        for line in [
+            "queues q", "queues dead q", "queues purge other --yes", "services", "members",
+        ] {
+            try first.run(line, exitingWith: 2)
+        }
+        #expect(try first.run("consume --queue q --drain", exitingWith: 2).output.contains("job"))
+        for line in ["GET /owner?key=a", "GET /services/web", "GET /members/two", "POST /events/a"]
+        {
+            let response = try first.ask(line)
+            #expect(response.status == 503 && response.body.contains(other), "\(line)")
+        }
+        try first.run("send --durable --text all", exitingWith: 75)
+        #expect(try first.ask("GET /readyz").status == 200)
         let second = try NodeProcess.holder("two", ["--bind", other, "--join", own])
         try second.wait(forMembers: 2)
         try eventually { try first.ask("GET /queues").body.contains(#""notKnown":[]"#) }
+        for line in ["services", "members", "send --durable --text all"] { try first.run(line) }
     }
 
     @Test func `a leave warns of settings that end with their last holder`() throws {
@@ -203,18 +224,6 @@ import Testing
         #expect(outcome.status == 2 && outcome.output == "")
         #expect(outcome.errors.contains("there may be more jobs: back1 is away"))
         #expect(outcome.errors.contains("or is moving jobs"))
-    }
-
-    @Test(arguments: ["queues", "send --queue q --text x", "consume --queue q -- true"])
-    func `a node without queues is named for the upgrade`(command: String) throws {
-        let server = try CannedServer { _, request in
-            request.hasPrefix("GET /self")
-                ? .json(Samples.node("old")) : .problem(404, "not-found", detail: "No such path.")
-        }
-        let words = ["--url", server.url] + command.split(separator: " ").map(String.init)
-        let outcome = try TestProgram("pingctl").run(words)
-        #expect(outcome.status == 69)
-        #expect(outcome.errors.contains("old at \(server.url) runs pingd 0.1.0, which has no job"))
     }
 
     @Test(arguments: [

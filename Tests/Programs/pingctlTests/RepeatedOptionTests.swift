@@ -20,7 +20,7 @@ import Testing
         ("proxy web2 / -X PUT -iX POST", "-X"),
         ("proxy web2 / -dX PUT POST -X PUT", "-X"),
         ("queues settings orders --attempts 1 --attempts 2", "--attempts"),
-        ("queues jobs --timeout 1s --timeout 2s", "--timeout"),
+        ("queues jobs q --timeout 1s --timeout 2s", "--timeout"),
         ("services --token-file a --token-file b", "--token-file"),
         ("run --service a --service b -- true", "--service"),
     ])

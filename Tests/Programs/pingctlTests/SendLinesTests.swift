@@ -22,7 +22,7 @@ import Testing
         let lines: [[UInt8]] =
             [Array("\"Grüße\"\t\\".utf8), [0xFF, 0, 0x0D, 1], [0x20]]
             + (0..<200).map { Array("\($0)".utf8) }
-        let input = [0xEF, 0xBB, 0xBF] + lines.joined(separator: [0x0D, 0x0A, 0x0A])
+        let input = Array(lines.joined(separator: [0x0D, 0x0A, 0x0A]))
         let arguments = ["send", "--lines", "--to", "node1", "--wait", "delivered"]
         // The second run sends nothing again.
         let file = try Temporary.folder().appending(path: "lines")
@@ -134,8 +134,8 @@ import Testing
         #expect(outcome.errors.contains("Line 2001: dead"))
     }
 
-    @Test func `an older node, UTF-32 and a second content are named`() throws {
-        let server = try CannedServer(.problem(405, "method-not-allowed", detail: "No."))
+    @Test func `an older node, UTF-16 and a second content are named`() throws {
+        let server = try CannedServer(.problem(404, "not-found", detail: "No."))
         let (pingctl, arguments) = (try TestProgram("pingctl"), ["send", "--lines"])
         let url = ["--url", server.url]
         #expect(try pingctl.run(arguments + url, input: "a").errors.contains("update its pingd"))

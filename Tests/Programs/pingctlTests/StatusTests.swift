@@ -25,14 +25,31 @@ import Testing
         advice: "Update the older ones."
     )
 
+    private static func promises(_ state: PromiseBody.State) -> [PromiseBody] {
+        [
+            PromiseBody(
+                subject: "members",
+                name: nil,
+                state: state,
+                wanted: "All answer.",
+                seen: "4 answer.",
+                ageSeconds: 0,
+                findings: []
+            )
+        ]
+    }
+
     private static func json(_ body: some APIBody) -> CannedServer.Answer {
         var json = JSONWriter()
         body.write(to: &json)
         return .json(String(decoding: json.bytes, as: UTF8.self))
     }
 
-    private static func status(_ findings: [FindingBody], ready: Bool = true) -> CannedServer.Answer
-    {
+    private static func status(
+        _ findings: [FindingBody],
+        ready: Bool = true,
+        traffic: StatusBody.Traffic? = nil
+    ) -> CannedServer.Answer {
         let node = StatusBody.Node(
             name: "web1",
             version: "0.2.0",
@@ -41,28 +58,30 @@ import Testing
             healthScore: 0,
             ready: ready
         )
-        return json(
-            StatusBody(
-                at: "2026-12-23T03:17:56.500Z",
-                node: node,
-                counts: .init(alive: 4, suspect: 0, dead: 1, left: 2),
-                findings: findings
-            )
+        var body = StatusBody(
+            at: "2026-12-23T03:17:56.500Z",
+            node: node,
+            counts: .init(alive: 4, suspect: 0, dead: 1, left: 2),
+            findings: findings,
+            promises: promises(findings.allSatisfy { $0.severity == "note" } ? .kept : .broken)
         )
+        body.traffic = traffic
+        return json(body)
     }
 
     private func run(_ words: [String], _ servers: CannedServer...) throws -> TestProgram.Outcome {
         try TestProgram("pingctl").run(words + servers.flatMap { ["--url", $0.url] })
     }
 
-    @Test func `the first line says that all is well, and so does the exit code`() throws {
+    @Test func `the first line says that no problems were found, and so does the exit code`() throws
+    {
         let server = try CannedServer(Self.status([]))
         #expect(
             try run(["status"], server)
                 == .init(
                     status: 0,
                     output: """
-                        all is well
+                        no problems found
                         node     web1 at 10.0.0.1:7946, pingd 0.2.0, up 1d 2h
                         members  4 alive, 0 suspect, 1 dead, 2 left
                         scope    this node's view
@@ -75,6 +94,43 @@ import Testing
         #expect(try run(["status"], try CannedServer(Self.status([Self.note]))).status == 0)
     }
 
+    @Test func `the worst sites have their figures, below a note that hardly anything succeeds`()
+        throws
+    {
+        let sites = (0..<7).map { number in
+            var row = TrafficBody.Row(service: "shop", requests: 1_000, errors: 0, perSecond: 1)
+            (row.refused, row.abandoned, row.p99Ms) = number == 0 ? (996, 4, 12_500) : (0, 0, 4)
+            return TrafficBody.Site(
+                site: "s\(number).test",
+                gateways: [],
+                inMaintenance: [],
+                figures: row
+            )
+        }
+        let note = FindingBody(
+            code: "requests-unsuccessful",
+            severity: "note",
+            summary: "None has succeeded.",
+            advice: ""
+        )
+        let traffic = StatusBody.Traffic(sites: sites, omitted: 30, notKnown: ["web2"])
+        let outcome = try run(["status"], try CannedServer(Self.status([note], traffic: traffic)))
+        #expect(outcome.status == 0)
+        #expect(outcome.output.hasPrefix("no problems found: 1 note\n\nnote     None has succ"))
+        #expect(
+            outcome.output.contains(
+                """
+                site     s0.test  last minute: 1000 requests, 0 % ok, >99 % 4xx, <1 % abandoned, \
+                p99 12.5 s
+                site     s1.test  last minute: 1000 requests, 100 % ok, p99 4 ms
+
+                """
+            )
+        )
+        #expect(outcome.output.contains("site     32 more sites, none worse"))
+        #expect(outcome.output.contains("The requests at web2 are not known."))
+    }
+
     @Test func `not known is exit code 2, and the matrix has each tested link`() throws {
         var body = DoctorBody(
             at: "2026-12-23T03:17:56.500Z",
@@ -82,7 +138,8 @@ import Testing
             answered: 1,
             silent: [],
             findings: [],
-            unchecked: ["web2 did not answer the doctor."]
+            unchecked: ["web2 did not answer the doctor."],
+            promises: Self.promises(.unknown)
         )
         (body.pairsTested, body.pairs) = (1, 1)
         let (all, some) = (LinkBody.Packets(sent: 24, lost: 0), LinkBody.Packets(sent: 24, lost: 6))
@@ -108,7 +165,7 @@ import Testing
     }
 
     @Test func `the doctor says how large the cluster is if it has asked only some`() {
-        var body = DoctorBody(at: "", asked: 1, answered: 1, silent: [], findings: [])
+        var body = DoctorBody(at: "", asked: 1, answered: 1, silent: [], findings: [], promises: [])
         (body.pairs, body.pairsTested) = (6, 3)
         let line = DoctorCommand.coverage(of: body)
         #expect(line == "1 of 4 members asked, 1 answered, 3 of 6 pairs tested")
@@ -153,31 +210,11 @@ import Testing
         )
         let outcome = try run(["status"], well, ill)
         #expect(outcome.status == 1)
-        #expect(outcome.output.hasPrefix("\(well.url)\nall is well\n"))
+        #expect(outcome.output.hasPrefix("\(well.url)\nno problems found\n"))
         #expect(outcome.output.contains("\n\n\(ill.url)\nsomething is wrong: 1 error\n"))
         let away = try TestProgram("pingctl")
             .run(["status", "--url", well.url, "--url", "http://127.81.70.1:1"])
         #expect(away.status == 2)
-    }
-
-    @Test func `an older node is asked for what it knows`() throws {
-        let older = try CannedServer { _, request in
-            if request.hasPrefix("GET /self ") { return .json(Samples.node("node1")) }
-            if request.hasPrefix("GET /members ") { return .json(Samples.twoMembers) }
-            return .problem(404, "not-found", detail: "There is nothing at /status.")
-        }
-        let outcome = try run(["status"], older)
-        #expect(outcome.status == 1)
-        #expect(outcome.output.hasPrefix("something is wrong: 1 warning\n"))
-        #expect(outcome.output.contains("node2 is suspect."))
-        #expect(
-            outcome.errors.hasPrefix(
-                "pingctl: node1 runs pingd 0.1.0, which does not report causes"
-            )
-        )
-        let doctor = try run(["doctor"], older)
-        #expect(doctor.status == 69)
-        #expect(doctor.errors.contains("update its pingd"), "\(doctor.errors)")
     }
 
     @Test func `another member is asked through the node`() throws {
@@ -209,7 +246,8 @@ import Testing
                     asked: 5,
                     answered: 4,
                     silent: [.init(member: "web5", reason: "It did not answer within 5s.")],
-                    findings: [Self.finding]
+                    findings: [Self.finding],
+                    promises: Self.promises(.broken)
                 )
             )
         )

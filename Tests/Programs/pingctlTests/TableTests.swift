@@ -10,7 +10,7 @@ import Testing
 @Suite(.scoped) struct TableTests {
     @Test(arguments: [
         ("node1", 5), ("", 0), ("näh", 3), ("na\u{308}h", 3), ("節点", 4), ("ｎ", 2), ("노드", 4),
-        ("🚀", 2), ("👩‍👩‍👧", 2), ("❤\u{FE0F}", 2), ("\u{200B}", 0),
+        ("🚀", 2), ("👩‍👩‍👧", 2), ("❤\u{FE0F}", 2), ("🇩🇪", 2), ("\u{200B}", 0),
     ])
     func `a text takes as many columns as a terminal gives it`(text: String, columns: Int) {
         #expect(DisplayWidth.columns(of: text) == columns)

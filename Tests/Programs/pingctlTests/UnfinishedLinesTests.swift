@@ -185,7 +185,8 @@ import Testing
             if request.hasPrefix("GET /members") {
                 return .json(Samples.members([Samples.member("two", state: state)]))
             }
-            return count == 0 ? .problem(507, "outbox-full", detail: "Full.") : Self.done
+            guard count == 0 else { return Self.done }
+            return .problem(507, "outbox-full", detail: "Full.", more: #","members":["two"]"#)
         }
         let outcome = try Self.run(server)
         #expect((outcome.status == 0) == (state == "alive"))

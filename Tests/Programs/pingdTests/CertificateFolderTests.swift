@@ -23,7 +23,7 @@ import Testing
                 at: file.deletingLastPathComponent(),
                 withIntermediateDirectories: true
             )
-        try Data(text.utf8).write(to: file)
+        try Temporary.write(secret: text, to: file.path)
     }
 
     private func issue(_ site: String) throws -> (certificate: String, key: String) {

@@ -107,9 +107,11 @@ import Testing
             off == [
                 "access-log", "advertise", "cidrs-allowed", "data-dir",
                 "disable-tcp-pings-for-node",
-                "discover", "dns", "forward", "http-host", "http-origin", "http-tls-cert",
+                "discover", "dns", "forward", "http-host", "http-origin", "http-threads",
+                "http-tls-cert",
                 "http-tls-client-ca",
-                "http-tls-key", "http-token-file", "join", "key", "keyring", "label", "meta",
+                "http-tls-key", "http-token-file", "http-user", "join", "key", "keyring", "label",
+                "meta",
                 "observe", "observe-kind", "observe-tls-ca", "observe-tls-cert", "observe-tls-key",
                 "observe-tls-server-name", "ping",
                 "proxy-listen", "proxy-methods", "proxy-path", "public-acme", "public-acme-ca",

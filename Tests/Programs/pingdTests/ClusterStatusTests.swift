@@ -28,7 +28,7 @@ import Testing
         }
         try eventually { try status(back).findings.map(\.reportedBy) == [["web1", "web2"]] }
         let seen = try status(back)
-        #expect(seen.verdict == "wrong" && seen.reports?.current == 3)
+        #expect(seen.verdict == .wrong && seen.reports?.current == 3)
         #expect(seen.findings[0].code == "service-missing" && seen.findings[0].since != nil)
         try eventually { try status(gateways[1]).findings.map(\.reportedBy) == [["web1"]] }
         #expect(try status(gateways[1]).findings[0].member == "web2")
@@ -80,9 +80,11 @@ import Testing
     }
 
     @Test func `a site that hangs is not well at any node, also if its visitors give up`() throws {
+        let hanging = Watched(0)
         let server = try ScriptedServer { connection, _ in
             guard let head = try? connection.head() else { return }
             if "\(head)".contains("/hang") {
+                hanging.update { $0 += 1 }
                 _ = try? connection.head()
             } else {
                 try? connection.send("HTTP/1.1 204 X\r\nConnection: close\r\n\r\n")
@@ -91,12 +93,19 @@ import Testing
         let back = try NodeProcess("back", ["--service", "web=\(server.url)"])
         let (node, listener) = try gateway("web1", ["--join", back.address])
         try eventually { try node.ask("GET /services/web/proxy/").status == 204 }
-        let visitors = try (0..<3).map { _ in
-            try TestConnection(listener, request: "GET /hang", host: "a.test")
+        let visitors = try (1...3).map { number in
+            let fields = ["X-Forwarded-For: 198.51.100.\(number)"]
+            return try TestConnection(
+                listener,
+                request: "GET /hang",
+                fields: fields,
+                host: "a.test"
+            )
         }
-        try eventually {
-            try status(back).unchecked?.first?.hasPrefix("The service web may") == true
-        }
+        try eventually { hanging.value == 3 }
+        // A visitor who leaves at once has not waited.
+        let waited = ContinuousClock.now + .seconds(3.5)
+        try eventually { ContinuousClock.now > waited }
         for visitor in visitors { visitor.socket.shutDown() }
         try eventually { try status(back).findings.map(\.code) == ["service-hanging"] }
         try eventually {
@@ -124,18 +133,18 @@ import Testing
             try back.ask("GET /traffic").decoded(TrafficBody.self)
         }
         try eventually {
-            try traffic().sites?.map {
+            try traffic().sites.map {
                 "\($0.site) \($0.figures.errors)/\($0.figures.requests)"
             }
                 == ["a.test 0/4", "b.test/x 2/2"]
         }
         let sum = try traffic()
         #expect(
-            sum.sites?[0].gateways == ["web1", "web2"] && sum.sites?[0].figures.p99Ms != nil
+            sum.sites[0].gateways == ["web1", "web2"] && sum.sites[0].figures.p99Ms != nil
         )
-        let failures = sum.failures?.filter { $0.site == "b.test/x" }
+        let failures = sum.failures.filter { $0.site == "b.test/x" }
         #expect(
-            failures?.map { "\($0.gateway) \($0.member ?? "") \($0.code)" }
+            failures.map { "\($0.gateway) \($0.member ?? "") \($0.code)" }
                 == ["web2 back status 500", "web1 back status 500"]
         )
     }
@@ -165,7 +174,7 @@ import Testing
         let first = try gateway("web1", ["--service", "web=\(server.url)"]).0
         let second = try gateway("web2", ["--join", first.address]).0
         try eventually {
-            try status(first).promises?.contains { $0.seen.contains("web1 and web2") } == true
+            try status(first).promises.contains { $0.seen.contains("web1 and web2") } == true
         }
         try second.stop()
         let late = try NodeProcess("late", ["--join", first.address])
@@ -175,7 +184,7 @@ import Testing
     @Test func `a dead gateway's site is named first, also by a node that starts later`() throws {
         let back = try NodeProcess("back", ["--suspicion-mult", "1"])
         let web = try gateway("web1", ["--join", back.address]).0
-        try eventually { try status(back).promises?.contains { $0.name == "a.test" } == true }
+        try eventually { try status(back).promises.contains { $0.name == "a.test" } == true }
         web.program.kill()
         let named = "No gateway serves a.test: web1 is dead."
         try eventually { try status(back).findings.first?.summary == named }
@@ -212,7 +221,7 @@ import Testing
         let node = try gateway("web1", ["--meta", "a=\(filler)"])
             .0
         try eventually {
-            try status(node).unchecked?.contains { $0.contains("pingd.sites") } == true
+            try status(node).unchecked.contains { $0.contains("pingd.sites") } == true
         }
     }
 

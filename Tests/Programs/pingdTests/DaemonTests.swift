@@ -34,7 +34,7 @@ import Testing
         #expect(short.output.contains("pingd --help"))
         let long = try TestProgram("pingd").run(["--help"], environment: ["COLUMNS": "1000"]).output
         let flags = short.output.matches(of: #/\n  --[a-z-]+ <.*?>/#).map(\.output)
-        #expect(flags.count == 12)
+        #expect(flags.count == 11)
         for part in flags + short.output.matches(of: #/[0-9.]+:[0-9]+\)/#).map(\.output) {
             #expect(long.contains(part), "\(part)")
         }
@@ -53,8 +53,8 @@ import Testing
         ] as [([String], Int32)]
     )
     func `what cannot start says so in one line`(arguments: [String], status: Int32) throws {
-        let outcome = try TestProgram("pingd")
-            .run(["--name", "n"] + Self.loopback + arguments)
+        let addresses = arguments.contains("--http") ? ["--bind", "127.0.0.1:0"] : Self.loopback
+        let outcome = try TestProgram("pingd").run(["--name", "n"] + addresses + arguments)
         #expect(outcome.status == status)
         #expect(outcome.output == "")
         #expect(outcome.errors.hasPrefix("pingd: "))

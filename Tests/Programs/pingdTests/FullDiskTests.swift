@@ -122,7 +122,7 @@ struct FullDiskTests {
         try node.wait(for: "GET /readyz") { $0.status == 200 }
         try eventually { try node.ask("POST /queues/q/jobs", body: job).status == 200 }
         #expect(try node.ask("POST /send", body: message).status == 200)
-        #expect(try node.ask("GET /backup").status == 200)
+        #expect(try node.ask("POST /backup").status == 200)
         let again = try node.restarted()
         #expect(try again.inboxCount == 2)
         try again.wait(for: "GET /queues/q") { (try? $0.decoded(QueueBody.self))?.waiting == 2 }

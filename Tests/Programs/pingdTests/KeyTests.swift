@@ -70,7 +70,7 @@ import Testing
             "PATH:3 is not a keyring; write one key in base64, or a JSON array like [\"…\"]"
         ),
         ("AAAA\n", "PATH, key 1: the key has 3 bytes; use 16, 24 or 32"),
-        ("[]", "PATH has no key; add one, or leave out the file to run without encryption"),
+        ("[]", "PATH has no key; add the key of the cluster"),
         (
             #"["AQEBAQEBAQEBAQEBAQEBAQ==", "AAAA"]"#,
             "PATH, key 2: the key has 3 bytes; use 16, 24 or 32"
@@ -147,17 +147,6 @@ import Testing
             refusal?.sentence
                 == "--keyring: \(long.path) is larger than 65536 bytes; use another file"
         )
-    }
-
-    @Test func `a public address without a key is warned of`() throws {
-        let program = try TestProgram("pingd").start([
-            "--name", "n", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--advertise",
-            "203.0.113.9:7",
-        ])
-        let log = program.errors.wait(for: "HTTP API is listening")
-        #expect(log?.contains("the advertised address is public address=203.0.113.9:7") == true)
-        program.send(signal: SIGTERM)
-        #expect(try program.waitForExit() == 0)
     }
 
     @Test func `a hangup changes the keys, and the log names them without telling`() throws {

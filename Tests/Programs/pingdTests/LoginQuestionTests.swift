@@ -109,7 +109,10 @@ import Testing
         let pem: [UInt8] = try authority.issue("login", hosts: "IP:127.0.0.1", days: 60)
         let root = try TemporaryFile(String(decoding: authority.certificate, as: UTF8.self))
         let folder = try Temporary.folder()
-        try Data(pem).write(to: folder.appending(path: "a.pem"))
+        try Temporary.write(
+            secret: String(decoding: pem, as: UTF8.self),
+            to: folder.path + "/a.pem"
+        )
         let url: String = "https://" + TestPort.address()
         _ = try NodeProcess(
             "proxy",

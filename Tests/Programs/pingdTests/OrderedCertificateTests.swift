@@ -92,6 +92,13 @@ import Testing
         )
     }
 
+    @Test func `a host is redirected to HTTPS before its first certificate`() throws {
+        let plain = TestPort.address()
+        _ = try NodeProcess("n", options(data(), at: plain))
+        let login = try TestConnection(plain, request: "POST /login", host: "a.test").response()
+        #expect(login.status == 308 && login.fields["location"]?.hasPrefix("https://") == true)
+    }
+
     @Test func `a certificate that no known root has signed is not well, until its CA is named`()
         throws
     {
@@ -136,18 +143,17 @@ import Testing
         }
     }
 
-    @Test(arguments: ["the cluster has no key", "the secret differs", "the CA differs"])
+    @Test(arguments: ["the secret differs", "the CA differs"])
     func `no key travels between gateways that do not belong together`(reason: String) throws {
         let secret = try TemporaryFile("# ours\r\n0123456789abcdef\r\n")
-        let shared = reason.contains("no key") ? [] : key
         let own =
-            reason.contains("secret")
-            ? ["--public-acme-secret-file", secret.path]
-            : reason.contains("CA") ? ["--public-acme-directory", directory + "2"] : []
-        let first = try NodeProcess("first", options(data(with: pem("DNS:a.test"))) + shared)
+            try reason.contains("secret")
+            ? options(data()) + ["--public-acme-secret-file", secret.path]
+            : options(data()).map { $0 == directory ? $0 + "2" : $0 }
+        let first = try NodeProcess("first", options(data(with: pem("DNS:a.test"))) + key)
         let second = try NodeProcess(
             "second",
-            options(data()) + shared + own + ["--join", first.address]
+            own + key + ["--join", first.address]
         )
         try expectStatus(of: second, reason)
         try expectStatus(of: second, "second has no valid certificate for a.test: 127.0.0.1")
@@ -183,7 +189,7 @@ import Testing
 
     @Test func `a file that is taken away serves until an order succeeds`() throws {
         let files = try Temporary.folder()
-        try Data(pem("DNS:a.test").utf8).write(to: files.appending(path: "a.pem"))
+        try Temporary.write(secret: pem("DNS:a.test"), to: files.appending(path: "a.pem").path)
         let node = try NodeProcess("n", options(data()) + ["--public-cert", files.path])
         try eventually { try rows(node).first?.source == "file" }
         try FileManager.default.removeItem(at: files.appending(path: "a.pem"))
@@ -214,7 +220,7 @@ import Testing
     @Test func `files come first, and the hosts that get no order are named`() throws {
         let (files, empty) = (try Temporary.folder(), try Temporary.folder())
         for name in ["old.pem", "new.pem"] {
-            try Data(pem("DNS:b.test").utf8).write(to: files.appending(path: name))
+            try Temporary.write(secret: pem("DNS:b.test"), to: files.appending(path: name).path)
         }
         // As lego leaves it.
         try Data(authority.certificate).write(to: files.appending(path: "b.test.issuer.crt"))
@@ -241,10 +247,16 @@ import Testing
         let other = try CertificateAuthority(name: "other", days: 3_000)
         for host in ["a.test", "b.test", "c.test", "d.test"] {
             let long = try other.issue("site", hosts: "DNS:\(host)", days: 2_000)
-            try Data(long).write(to: files.appending(path: host + ".pem"))
+            try Temporary.write(
+                secret: String(decoding: long, as: UTF8.self),
+                to: "\(files.path)/\(host).pem"
+            )
         }
-        try Data(pem("DNS:b.test").utf8).write(to: files.appending(path: "real.pem"))
-        try Data(pem("DNS:c.test", by: other).utf8).write(to: files.appending(path: "second.pem"))
+        try Temporary.write(secret: pem("DNS:b.test"), to: files.appending(path: "real.pem").path)
+        try Temporary.write(
+            secret: pem("DNS:c.test", by: other),
+            to: files.appending(path: "second.pem").path
+        )
         let node = try NodeProcess(
             "n",
             options(
@@ -311,21 +323,6 @@ import Testing
     func `a setting that cannot work says what is missing`(flags: [String], words: String) throws {
         let result = try TestProgram("pingd").run(["--check-config"] + flags)
         #expect(result.status == 64 && result.errors.contains(words))
-    }
-
-    @Test func `a site without its certificate asks for no password in clear text`() throws {
-        let users = try TemporaryFile(
-            "ann:$2y$04$Vs4Ti0XNnMv47vDoc/gKPu9elIJD/bQ8JD2N5csAbyeT4uYKeCkz."
-        )
-        let plain = TestPort.address()
-        _ = try NodeProcess(
-            "n",
-            options(data(), at: plain) + ["--site", "a.test/admin password-file=\(users.path)"]
-        )
-        let statuses = try ["GET /admin", "GET /"].map {
-            try TestConnection(plain, request: $0, host: "a.test").response().status
-        }
-        #expect(statuses == [301, 503])
     }
 
     @Test func `the start deletes its own useless files, and no other program's`() throws {

@@ -93,6 +93,7 @@ import Testing
         let values = [
             "name": "n", "bind": "127.0.0.1:1", "advertise": "10.0.0.1:2", "join": "h",
             "join-once": "true", "http": "unix:/s", "http-insecure": "true", "http-host": "h",
+            "http-user": "65534=read", "gossip-insecure": "true",
             "http-origin": "https://a.example", "http-threads": "2", "http-max-connections": "9",
             "http-max-connections-per-address": "9", "http-header-timeout": "3s",
             "http-body-timeout": "3s", "http-body-progress-timeout": "3s",
@@ -227,7 +228,7 @@ import Testing
     @Test func `the token is the file's content without the space around it`() throws {
         let token = try TemporaryFile(" \n s3cret+/= \r\n")
         let configuration = try Settings.read(["--http-token-file", token.path])
-        #expect(configuration.httpTokens?.tokens == [BearerToken(Array("s3cret+/=".utf8))])
+        #expect(configuration.httpTokens == [BearerToken(Array("s3cret+/=".utf8))])
         withExtendedLifetime(token) {}
     }
 }

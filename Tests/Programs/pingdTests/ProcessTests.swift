@@ -64,19 +64,6 @@ import Testing
         #expect(program.errors.waitForEnd().contains("info  ended"))
     }
 
-    @Test(arguments: [false, true])
-    func `only a node with a key has OpenSSL in its memory`(hasKey: Bool) throws {
-        let key = hasKey ? ["--key", KeyTests.key] : []
-        let program = try TestProgram("pingd").start(Self.node + key)
-        #expect(program.errors.wait(for: "HTTP API is listening") != nil)
-        // `String(contentsOfFile:)` ends after the first 4 KiB of such a file.
-        let maps = URL(filePath: "/proc/\(program.pid)/maps")
-        let memory = try FileHandle(forReadingFrom: maps).readToEnd() ?? Data()
-        #expect((memory.firstRange(of: Data("libcrypto.so.3".utf8)) != nil) == hasKey)
-        program.send(signal: SIGTERM)
-        #expect(try program.waitForExit() == 0)
-    }
-
     @Test func `a second signal ends what the first began, and a check has its own exit code`() {
         var phase = ProgramPhase.starting
         #expect(phase.receive(SIGHUP) == .reload)
@@ -144,8 +131,10 @@ import Testing
 
     @Test(.whenAsked, arguments: ["--bind", "--http"])
     func `an address that never comes is exit code 78`(option: String) throws {
-        let outcome = try TestProgram("pingd")
-            .run(Self.node + ["--http-insecure", option, "203.0.113.9:0"])
+        let other = option == "--bind" ? "--http" : "--bind"
+        let outcome = try TestProgram("pingd").run([
+            "--name", "n", "--http-insecure", other, "127.0.0.1:0", option, "203.0.113.9:0",
+        ])
         #expect(outcome.status == 78)
         let lines = outcome.errors.split(separator: "\n")
         #expect(lines.count == 2, "\(outcome.errors)")

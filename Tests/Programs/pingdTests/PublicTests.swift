@@ -53,7 +53,7 @@ import Testing
     }
 
     private func write(_ text: String, to path: String) throws {
-        try text.write(toFile: path, atomically: true, encoding: .utf8)
+        try Temporary.write(secret: text, to: path)
     }
 
     @Test func `a visitor needs no token, reaches only what is published, and learns no names`()

@@ -11,8 +11,8 @@ final class QueueCluster {
     var nodes: [String: NodeProcess] = [:]
     private(set) var folders: [String: String] = [:]
 
-    init(holders: Int, _ arguments: [String] = []) throws {
-        front = try NodeProcess("front", arguments)
+    init(holders: Int, _ arguments: [String] = [], front frontArguments: [String] = []) throws {
+        front = try NodeProcess("front", arguments + frontArguments)
         for name in (1...holders).map({ "back\($0)" }) {
             let folder = Temporary.path()
             folders[name] = folder

@@ -145,8 +145,10 @@ import Testing
             page.dead == 3 && page.jobs.map(\.text) == ["2"] && page.jobs[0].reason == "attempts"
         )
         for done in [1, 0] {
+            // An id that is named twice counts once.
+            let body = #"{"ids":\#(Array(repeating: ids[1], count: 1 + done))}"#
             let result: DeadJobsResultBody =
-                try front.ask("POST /queues/q/discard", body: #"{"ids":["\#(ids[1])"]}"#).decoded()
+                try front.ask("POST /queues/q/discard", body: body).decoded()
             #expect(result.done == done && result.unknown.count == 1 - done && result.left == 2)
         }
         let all: DeadJobsResultBody =
@@ -178,9 +180,10 @@ import Testing
         try fail(#""error":"bad order","retry":false"#)
         let letter = try front.ask("GET /queues/q/dead").decoded(DeadJobsBody.self).jobs[0]
         #expect(
-            letter.givenUp == true && letter.failures?.map(\.error) == ["no database", "bad order"]
+            letter.givenUp == true && letter.failures.map(\.error) == ["no database", "bad order"]
         )
-        #expect(try front.ask("GET /status").body.contains("The latest error: bad order"))
+        let status = try front.ask("GET /status").body
+        #expect(status.contains("jobs-dead") && !status.contains("bad order"))
         let other = id.prefix(9) + (id.dropFirst(9).first == "0" ? "1" : "0") + id.dropFirst(10)
         #expect(try front.ask("GET /queues/q/jobs/\(other)").status == 404)
         try cluster.holder(0).stop()
@@ -375,12 +378,7 @@ import Testing
     }
 
     @Test func `a token for one queue reaches nothing else, and a sender cannot lease`() throws {
-        let file = Temporary.path()
-        try "worker queue=q\nsender send\nreader read\n".write(
-            toFile: file,
-            atomically: false,
-            encoding: .utf8
-        )
+        let file = try TemporaryFile("worker queue=q\nsender send\nreader read\n").path
         let node = try NodeProcess(
             "one",
             ["--data-dir", Temporary.path(), "--http-token-file", file]

@@ -25,9 +25,9 @@ import Testing
 
     private func waitUntilServed(by gateways: String) throws {
         try eventually("the site at \(gateways)") {
-            let status = try run("status", at: other)
-            return status.status == 0
-                && status.output.contains("site     a.test is served by \(gateways).")
+            let status = try other.ask("GET /status").decoded(StatusBody.self)
+            return status.ok
+                && status.promises.contains { $0.seen == "a.test is published at \(gateways)." }
         }
     }
 
@@ -102,7 +102,7 @@ import Testing
         )
         let only = try gateway("web1", ["--leave-on-stop"])
         try waitUntilServed(by: "web1")
-        try eventually { try run("status", at: keeper).output.contains("is served by web1") }
+        try eventually { try keeper.ask("GET /status").body.contains("is published at web1") }
         try only.stop()
         func expectError(at node: NodeProcess) throws {
             try eventually("the error at \(node.name)") {
@@ -164,7 +164,7 @@ import Testing
         )
         let status = try JSONDecoder()
             .decode(StatusBody.self, from: Data(node.ask("GET /status").body.utf8))
-        #expect(!status.ok && status.promises?.first { $0.name == "a.test" }?.kind != .kept)
+        #expect(!status.ok && status.promises.first { $0.name == "a.test" }?.kind != .kept)
     }
 
     @Test func `a refused token is logged without its text`() throws {

@@ -232,13 +232,19 @@ import Testing
         )
     }
 
+    @Test(arguments: ["--config", "--data-dir", "--name"])
+    func `a second value of a flag is refused, since it would drop the first`(flag: String) throws {
+        let outcome = try TestProgram("pingd").run([flag, "a", flag + "=b", "--check-config"])
+        #expect(outcome.status == 64 && outcome.errors.contains("\(flag) is given twice"))
+    }
+
     @Test func `a token file named by a flag is still configuration`() throws {
         let empty = try TemporaryFile(" \n")
         #expect(
             try Settings.refusal(["--http-token-file", empty.path])
                 == StartFailure(
                     sentence: "--http-token-file: \(empty.path) has no token; "
-                        + "make one with: openssl rand -hex 32 > \(empty.path)",
+                        + "make one with: (umask 077; openssl rand -hex 32 > \(empty.path))",
                     exitStatus: .configuration
                 )
         )

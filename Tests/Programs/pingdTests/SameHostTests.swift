@@ -108,8 +108,11 @@ import Testing
         throws
     {
         let (busy, mayAnswer) = (Watched((now: 0, most: 0)), Watched(false))
+        let used = Watched(0)
         let server = try ScriptedServer.application { connection, _ in
+            var isUsed = false
             while (try? connection.head()) != nil {
+                if !exchange(&isUsed, with: true) { used.update { $0 += 1 } }
                 busy.update { $0 = ($0.now + 1, max($0.most, $0.now + 1)) }
                 try eventually { mayAnswer.value }
                 busy.update { $0.now -= 1 }
@@ -133,6 +136,7 @@ import Testing
             for visitor in visitors { #expect(try visitor.response().status == 200) }
         }
         #expect(busy.value.most == 2)
+        #expect(used.value <= 4, "the threads hand their connections over")
     }
 
     @Test(arguments: [true, false])

@@ -14,16 +14,10 @@ import Testing
     /// The same text as different programs save it.
     private static func forms(_ text: String) -> [[UInt8]] {
         let windows = text.replacingOccurrences(of: "\n", with: "\r\n")
-        let units = Array(windows.utf16)
-        let little = units.flatMap { [UInt8(truncatingIfNeeded: $0), UInt8($0 >> 8)] }
-        let big = units.flatMap { [UInt8($0 >> 8), UInt8(truncatingIfNeeded: $0)] }
-        return [
-            Array(text.utf8), Array(windows.utf8), [0xEF, 0xBB, 0xBF] + Array(text.utf8),
-            [0xFF, 0xFE] + little, [0xFE, 0xFF] + big, little, big,
-        ]
+        return [text, windows, "\u{FEFF}" + windows].map { Array($0.utf8) }
     }
 
-    @Test func `settings, keys and tokens are read in every encoding that editors write`() throws {
+    @Test func `settings, keys and tokens may have a mark and the line ends of Windows`() throws {
         for bytes in Self.forms("# café\nname: größe\nprofile: wan\n") {
             let file = try TemporaryFile(bytes)
             let configuration = try Settings.read(["--config", file.path])
@@ -37,8 +31,8 @@ import Testing
         }
         for bytes in Self.forms("# for Prometheus\ns3cret read\n") {
             let file = try TemporaryFile(bytes)
-            let tokens = try Settings.read(["--http-token-file", file.path]).httpTokens?.tokens
-            #expect(tokens == [BearerToken(Array("s3cret".utf8), for: [.read])])
+            let tokens = try Settings.read(["--http-token-file", file.path]).httpTokens
+            #expect(tokens == [BearerToken(Array("s3cret".utf8), Grant([.read]))])
         }
     }
 
@@ -46,6 +40,20 @@ import Testing
         let file = try TemporaryFile(Array("name: a\nlabel: caf".utf8) + [0xE9, 0x0A])
         let sentence = "\(file.path):2: not UTF-8; save the file in UTF-8 (--config)"
         #expect(try Settings.refusal(["--config", file.path])?.sentence == sentence)
+    }
+
+    @Test(
+        arguments: ["--config", "--keyring", "--http-token-file", "--http-tls-cert"],
+        [String.Encoding.utf16, .utf16LittleEndian, .utf16BigEndian, .utf32]
+    )
+    func `a file in a wide encoding is refused, with or without a mark`(
+        flag: String,
+        encoding: String.Encoding
+    ) throws {
+        let file = try TemporaryFile(Array(try #require("name: a\n".data(using: encoding))))
+        try file.setMode(0o600)
+        let check = try TestProgram("pingd").run(["--check-config", flag, file.path])
+        #expect(check.errors.contains("not UTF-8; save the file in UTF-8"), "\(check.errors)")
     }
 
     @Test func `bytes of another encoding in a flag or variable are refused`() throws {
@@ -124,7 +132,7 @@ import Testing
     @Test(arguments: [
         "*", "null", "console.example.com", "https://", "https://a.example/", "https://a.example/x",
         "ftp://a.example", "https://a b", "https://a.example:0", "https://a.example:70000",
-        "https://user@a.example", "https://[::1", "https://[x]", "https://a.example:",
+        "https://user@a.example", "https://[::1", "https://[x]", "https://a.example?",
     ])
     func `what browsers never call a page's origin is refused`(origin: String) throws {
         let refusal = try Settings.refusal(file: "http-origin: ['\(origin)']")
@@ -138,6 +146,8 @@ import Testing
         let origins = try Settings.read(["--http-origin", given]).gateway.origins
         let expected = ["https://console.example.com", "http://localhost:3000", "http://[::1]"]
         #expect(origins.map(\.description) == expected)
+        let odd = try Settings.read(["--http-origin", "http://a.test:, https://b.test:080"])
+        #expect(odd.gateway.origins.map(\.description) == ["http://a.test", "https://b.test:80"])
     }
 
     @Test func `a port alone is a port, where an address can be left out`() throws {

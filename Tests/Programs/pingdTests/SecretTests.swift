@@ -103,14 +103,14 @@ import Testing
 @Suite(.scoped) struct TokenFileTests {
     private func read(_ text: String) throws -> [BearerToken] {
         let file = try TemporaryFile(text)
-        return try withExtendedLifetime(file) { try TokenFile.read(path: file.path).tokens }
+        return try withExtendedLifetime(file) { try TokenFile.read(path: file.path) }
     }
 
     @Test func `a line is a token, and what it permits`() throws {
         #expect(
             try read("all\n\n  watch read\r\nboth read,send  \n") == [
-                BearerToken(Array("all".utf8)), BearerToken(Array("watch".utf8), for: [.read]),
-                BearerToken(Array("both".utf8), for: [.read, .send]),
+                BearerToken(Array("all".utf8)), BearerToken(Array("watch".utf8), Grant([.read])),
+                BearerToken(Array("both".utf8), Grant([.read, .send])),
             ]
         )
     }
@@ -120,7 +120,7 @@ import Testing
         #expect(
             try read(text) == [
                 BearerToken(Array("s3cret".utf8)),
-                BearerToken(Array("watch".utf8), for: [.read, .send]),
+                BearerToken(Array("watch".utf8), Grant([.read, .send])),
             ]
         )
         let file = try TemporaryFile("# none yet\n---\n")
@@ -134,11 +134,11 @@ import Testing
         let flags = ["--http-token-file", file.path]
         let refusal = try #require(try Settings.refusal(flags))
         #expect(refusal.exitStatus == .configuration)
-        #expect(refusal.sentence.contains("\(file.path):2: the permissions after a token"))
+        #expect(refusal.sentence.contains("\(file.path):2: the permissions are unknown"))
         #expect(!refusal.sentence.contains("s3cret"))
     }
 
-    @Test(arguments: ["s\u{E9}cret", "s3cret\u{0}", "\u{7F}"])
+    @Test(arguments: ["s\u{E9}cret", "s3cret\u{1}", "\u{7F}"])
     func `a token is visible ASCII`(line: String) throws {
         let file = try TemporaryFile(line)
         let refusal = try #require(try Settings.refusal(["--http-token-file", file.path]))
@@ -146,14 +146,6 @@ import Testing
         #expect(
             refusal.sentence.contains("\(file.path):1: is not a token; write 1 to 4096 visible")
         )
-    }
-
-    @Test func `a file that everybody may read is noticed`() throws {
-        let file = try TemporaryFile("s3cret")
-        for (mode, isOpen) in [(0o600, false), (0o640, false), (0o644, true), (0o602, true)] {
-            try file.setMode(mode)
-            #expect(try TokenFile.read(path: file.path).isOpenToAll == isOpen)
-        }
     }
 
     @Test func `permissions are a list with commas, and known`() throws {

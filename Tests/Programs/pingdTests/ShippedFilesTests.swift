@@ -76,7 +76,7 @@ import Testing
         #expect(outcome.status == 0, "\(outcome.errors)")
         let keys = examples.filter { !$0.hasPrefix(" ") }
             .compactMap { $0.split(separator: ":").first.map(String.init) }
-        #expect(keys == ["name", "bind", "join", "http", "data-dir"])
+        #expect(keys == ["name", "bind", "join", "http", "http-user", "data-dir"])
         for key in keys {
             let line = outcome.output.split(separator: "\n").first { $0.hasPrefix("\(key):") }
             #expect(line?.contains("# \(file.path):") == true, "\(key)")

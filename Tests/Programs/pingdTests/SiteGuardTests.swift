@@ -22,7 +22,7 @@ import Testing
 
     private static func flaws(_ publish: String, _ site: String) throws -> [String] {
         let read = try Settings.read(["--public-listen", ":80"], file: file(publish, site))
-        return SiteRuleCheck(read.published).flaws.map(\.problem)
+        return SiteRuleCheck(read.published).flaws.reported.map(\.problem)
     }
 
     /// A gateway whose services `web` and `api` answer with the request that they got.
@@ -92,6 +92,7 @@ import Testing
         ("a.test: web, www.a.test: web", "a.test/admin", lan, "www.a.test/admin leads to"),
         ("a.test: web, www.a.test: web", "a.test", lan, "www.a.test leads to"),
         ("a.test: web", "a.test/in/index.html", lan, "a.test/in/ leads around"),
+        ("a.test: web", "a.test/in/index.html", "respond: 403", "a.test/in/ leads around"),
         ("a.test: web", "a.test/old", "redirect: /new/$1", "has a placeholder"),
         ("a.test: web", "a.test", "request-header: {X-Start: t=$msec}", "header X-Start of"),
         ("a.test: web", "*", "redirect: /x", "in a circle"),
@@ -167,19 +168,79 @@ import Testing
         ("192.0.2.9", "X-Forwarded-For: 203.0.113.1"), ("192.0.2.9", "X-Real-IP: 203.0.113.1"),
         ("127.0.0.1", "X-Forwarded-For: 203.0.113.1, 127.0.0.5"),
     ])
-    func `a proxy that allow takes for a visitor is an error`(trusted: String, field: String) throws
-    {
+    func `a stranger behind a proxy that allow lists is refused, and reported`(
+        trusted: String,
+        field: String
+    ) throws {
         let site =
             "a.test: {allow: 127.0.0.0/8}, a.test/meant: {allow: 127.0.0.0/8, intended: true}, "
             + "a.test/inside: {allow: 127.0.0.0/8}"
         let file = try TemporaryFile(Self.file("a.test: web", site))
         let node = try gateway(file, "--public-trusted-proxy", trusted)
         #expect(try visit("/inside", "X-Forwarded-For: 127.0.0.7").status == 200)
-        #expect(try visit("/meant", field).status == 200 && visit("/", field).status == 200)
+        #expect(try visit("/meant", field).status == 200 && visit("/", field).status == 403)
         try eventually {
-            try node.ask("GET /status").body.contains("allow of a.test admits strangers")
+            try node.ask("GET /status").body.contains("allow of a.test covers the proxy")
         }
         #expect(try !node.ask("GET /status").body.contains("allow of a.test/"))
+    }
+
+    @Test func `a start closes each way around a guard, and serves the rest`() throws {
+        let publish =
+            #"a.test: web, b.test: web, c.test: web, c.test/in/api: api, "*.d.test": api, "#
+            + "x.d.test: api"
+        let site =
+            "a.test/in: {\(Self.lan)}, x.d.test: {allow: 127.0.0.1}, "
+            + "c.test/in/api: {allow: 127.0.0.1}, a.test/page/index.html: {\(Self.lan)}"
+        let node = try gateway(TemporaryFile(Self.file(publish, site)))
+        let places: [Int: [String]] = [
+            200: ["b.test/", "c.test/inn", "c.test/in/api", "x.d.test/", "a.test/page/other"],
+            400: ["b.test/IN"],
+            403: [
+                "b.test/in", "b.test/in.html", "c.test/in/x", "y.d.test/", "a.test/page",
+                "a.test/page/", "a.test//page/", "b.test/page/index.html", "b.test/page/",
+            ],
+        ]
+        for (status, places) in places {
+            for place in places {
+                let host = String(place.prefix { $0 != "/" })
+                let path = String(place.dropFirst(host.count))
+                #expect(try visit(path, at: host).status == status, "\(place)")
+            }
+        }
+        try eventually { try node.ask("GET /status").body.contains("so it is closed with 403") }
+    }
+
+    @Test func `a reload may keep a way around a guard, and may not open another`() throws {
+        func read(_ publish: String, _ site: String = "") throws -> Configuration {
+            let file = Self.file(publish, "a.test/in: {\(Self.lan)}" + site)
+            return try Settings.read(["--public-listen", ":80"], file: file)
+        }
+        let running = try read("a.test: web, b.test: web")
+        try read("a.test: web, b.test: web, c.test: api").checkReload(from: running)
+        for next in [
+            try read("a.test: web, b.test: web, c.test: web"),
+            try read("a.test: web", ", a.tset/metrics: {respond: 404}"),
+        ] {
+            #expect(throws: StartFailure.self) { try next.checkReload(from: running) }
+        }
+    }
+
+    @Test func `a flag replaces only the rule of the file that it is about`() throws {
+        let read = try Settings.read(
+            [
+                "--public-listen", ":80", "--site", "a.test/in allow=192.0.2.1", "--service",
+                "web=http://127.0.0.1:1", "--service", "api=http://127.0.0.1:2", "--service-allow",
+                "web=b",
+            ],
+            environment: ["PINGD_SITE": "a.test compress=true"],
+            file: Self.file("a.test: web", "a.test/in: {\(Self.lan)}, a.test/x: {respond: 404}")
+                + "service-allow: {web: [a], api: [a]}\n"
+        )
+        func policy(_ path: String) -> SitePolicy { .of("a.test", path, in: read.published) }
+        #expect(policy("/x").isHidden && policy("/x").compresses)
+        #expect(try policy("/in").guards[.allow] == .networks([SiteRuleText.network("192.0.2.1")]))
+        #expect(try read.services.rules == ServiceRuleText.rules(["web=b", "api=a"]))
     }
 
     @Test func `a path with a suffix gets the guards of its prefix, and loses none of its own`()

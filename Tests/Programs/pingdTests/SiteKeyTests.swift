@@ -103,7 +103,10 @@ import Testing
             hosts: "DNS:tls.test",
             days: 60
         )
-        try Data(pem).write(to: folder.appending(path: "a.pem"))
+        try Temporary.write(
+            secret: String(decoding: pem, as: UTF8.self),
+            to: folder.path + "/a.pem"
+        )
         let front = try NodeProcess(
             "front",
             [

@@ -101,10 +101,10 @@ import Testing
         throws
     {
         let folder: URL = try Temporary.folder()
-        let files: [String: Data?] = [
-            "a.html": "<p>Später".data(using: .utf16), "b.json": Data("\u{FEFF}{}".utf8),
+        let files: [String: Data] = [
+            "a.html": Data("<p>Später".utf8), "b.json": Data("\u{FEFF}{}".utf8),
         ]
-        for (name, data) in files { try data?.write(to: folder.appending(path: name)) }
+        for (name, data) in files { try data.write(to: folder.appending(path: name)) }
         let (html, json) = (folder.path + "/a.html", folder.path + "/b.json")
         _ = try gateway(
             ["--public-page", "502=\(html)", "--public-page", "503=\(html)"]

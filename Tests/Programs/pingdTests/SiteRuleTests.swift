@@ -176,7 +176,8 @@ import Testing
         _ = try reload(
             node,
             file,
-            "site: {shop.test: {password-file: \(users.path)}, a.shop.test: {allow: 10.0.0.1}}"
+            "site: {shop.test: {password-file: \(users.path)}, "
+                + "a.shop.test: {allow: 10.0.0.1, intended: true}}"
         )
         try logged(#""clientEnd":"excluded""#)
         streams[0].endSending()
@@ -279,7 +280,7 @@ import Testing
                 do {
                     return try visit("GET /", Self.login).status == status
                         && node.ask("GET /status").body.contains("reload-failed") == isReported
-                } catch is TestConnection.EndOfStream where text.isEmpty {
+                } catch is TestConnection.EndOfStream where status == 401 {
                     // The removal of a user also ends the request that is under way.
                     return false
                 }
@@ -288,7 +289,30 @@ import Testing
         #expect(try visit("GET /", Self.login).status == 200)
         try change(to: "", status: 401, isReported: false)
         try change(to: "ann:secret", status: 401, isReported: true)
+        try change(to: "bob:secret\n" + Self.user, status: 200, isReported: true)
+        try change(to: "bob:secret\n", status: 401, isReported: true)
         try change(to: Self.user, status: 200, isReported: false)
+        try FileManager.default.removeItem(atPath: users.path)
+        try eventually("the missing file to count") {
+            (try? visit("GET /", Self.login))?.status == 401
+        }
+    }
+
+    @Test func `short responses that arrive together are all compressed`() throws {
+        let node = try gateway(
+            TemporaryFile("{site: {shop.test: {compress: true}}, http-threads: 1}")
+        )
+        let fields = ["Accept-Encoding: gzip", "X-Pad: " + String(repeating: "x", count: 12_000)]
+        let visitors = try (0..<48).map { _ in
+            try TestConnection(address, request: "GET /", fields: fields, host: "shop.test")
+        }
+        for visitor in visitors {
+            let bytes = try visitor.response().bytes
+            // gzip ends with the plain length.
+            let length = bytes.suffix(4).reversed().reduce(0) { $0 << 8 | Int($1) }
+            #expect(bytes.starts(with: [0x1F, 0x8B]) && 12_000..<13_000 ~= length)
+        }
+        try node.stop()
     }
 
     @Test func `text is compressed, and a stream is not held back`() throws {
@@ -314,7 +338,7 @@ import Testing
             host: "shop.test"
         )
         #expect(try stream.head().contains("Content-Encoding: gzip"))
-        // The marker of zlib's flush.
+        // The marker of deflate's flush.
         #expect(try stream.chunk().suffix(4) == [0, 0, 0xFF, 0xFF])
     }
 
@@ -359,17 +383,17 @@ import Testing
         ),
         (String(user.dropLast()), "cannot check"),
         (user + "\n" + user, ":2: the user stands twice"),
-        ("\u{FEFF}" + user + "\n" + user, "and the byte-order mark"),
         (user + user, ":1: two users share a line"),
         (user.replacing("$04$", with: "$20$"), "cost"),
     ])
-    func `a password file that cannot be used is refused`(text: String, words: String) throws {
+    func `a bad line of a password file is named by the check`(text: String, words: String) throws {
         let users = try TemporaryFile(text)
         let flags = [
-            "--public-listen", ":80", "--publish", "a=web", "--site",
-            "a password-file=\(users.path)",
+            "--public-listen", address, "--publish", "a=web", "--site",
+            "a password-file=\(users.path)", "--bind", TestPort.address(), "--http", "127.0.0.1:0",
         ]
-        #expect(try Settings.refusal(flags)?.sentence.contains(words) == true)
+        let outcome = try TestProgram("pingd").run(flags + ["--check-config"])
+        #expect(outcome.status == 0 && outcome.errors.contains(words), "\(outcome.errors)")
     }
 
     @Test func `a variable keeps the commas of a header`() {

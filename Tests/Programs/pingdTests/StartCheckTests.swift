@@ -85,6 +85,15 @@ import Testing
             #expect(outcome.status == 78, "\(path)")
             #expect(outcome.errors.contains("\(path) cannot be used"), "\(outcome.errors)")
         }
+        let keyed = try check(
+            "--data-dir",
+            folder + "/data/",
+            "--keyring",
+            folder + "/data/ring",
+            "--key",
+            TestKey.text
+        )
+        #expect(keyed.status == 0, "\(keyed.errors)")
         #expect(try check("--data-dir", folder + "/data/").status == 0)
         #expect(try FileManager.default.contentsOfDirectory(atPath: folder) == ["file"])
     }

@@ -10,7 +10,6 @@ import Testing
 /// `scripts/soak --restarts` tries the same with the real systemd.
 @Suite(.scoped) struct StoredSocketTests {
     private static let stored = "pingd-stored-1"
-    private static let decoy = "pingd-stored-decoy"
     private let manager: NotifySocket
     private let api = TestPort.address()
 
@@ -49,8 +48,7 @@ import Testing
             "--forward", TestPort.address() + "=db", "--forward", "127.0.0.1:0=other",
         ])
         let changes = try changes(until: "READY=1")
-        // An earlier release would serve its API at a socket that came alone.
-        #expect(changes == ["+" + Self.decoy] + (1...7).map { "+pingd-stored-\($0)" })
+        #expect(changes == (1...7).map { "+pingd-stored-\($0)" })
     }
 
     @Test func `a request that has waited in a stored socket is served`() throws {
@@ -124,18 +122,17 @@ import Testing
         let forward = TestPort.address()
         let file = try TemporaryFile("forward: {'\(forward)': db}\n")
         let program = try start(["--http", api, "--config", file.path])
-        #expect(try changes(until: "READY=1").count == 3)
+        #expect(try changes(until: "READY=1").count == 2)
         try "log-level: info\n".write(toFile: file.path, atomically: false, encoding: .utf8)
         program.send(signal: SIGHUP)
-        let removed = try changes(until: "READY=1")
-        #expect(removed.map(\.first) == ["-", "-"] && removed.last == "-" + Self.decoy)
+        #expect(try changes(until: "READY=1").map(\.first) == ["-"])
         try eventually { (try? TestConnection(forward)) == nil }
     }
 
     @Test(
         arguments: [
-            ([], 0), (["--public-ready-path", "/ready", "--public-shutdown-delay", "0s"], 2),
-            (["--leave-on-stop"], 3),
+            ([], 0), (["--public-ready-path", "/ready", "--public-shutdown-delay", "0s"], 1),
+            (["--leave-on-stop"], 2),
         ] as [([String], Int)]
     )
     func `a stop gives up only the sockets whose clients should go elsewhere`(
@@ -146,7 +143,7 @@ import Testing
             ["--http", api, "--public-listen", TestPort.address(), "--publish", "shop.test=web"]
                 + arguments
         )
-        #expect(try changes(until: "READY=1").count == 3)
+        #expect(try changes(until: "READY=1").count == 2)
         program.send(signal: SIGTERM)
         #expect(try program.waitForExit() == 0)
         try manager.mark("END")

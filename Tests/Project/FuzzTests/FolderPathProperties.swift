@@ -14,7 +14,15 @@ enum FolderPathProperties {
         let text = String(decoding: input, as: UTF8.self)
         guard let path = try? FolderPath(text) else { return }
         let names = path.bytes.split(separator: slash, omittingEmptySubsequences: false)
-        for name in names {
+        let further: [FolderPath] = [path.page, path.index, path.index.page].compactMap(\.self)
+        let searched = further.flatMap {
+            $0.bytes.split(separator: slash, omittingEmptySubsequences: false)
+        }
+        try hold(
+            further.allSatisfy { $0.bytes.starts(with: path.bytes) },
+            "a further lookup only adds to the path"
+        )
+        for name in names + searched {
             try hold(!name.isEmpty && !name.contains(0), "the path is relative, and has no NUL")
             try hold(
                 name.first != UInt8(ascii: ".") || name.elementsEqual(".well-known".utf8),

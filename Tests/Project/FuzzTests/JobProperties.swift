@@ -12,7 +12,7 @@ enum JobProperties {
             try hold(QueueRequest.read(value.bytes) == value, again)
         }
         if let value = QueueReply.read(bytes) {
-            try hold(QueueReply.read(value.bytes(in: .third)) == value, again)
+            try hold(QueueReply.read(value.bytes(in: .fourth)) == value, again)
         }
         if let value = JobSyncCall.read(bytes) {
             try hold(JobSyncCall.read(value.bytes) == value, again)

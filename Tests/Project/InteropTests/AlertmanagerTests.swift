@@ -9,6 +9,7 @@ import Testing
 /// Beside the tests of `RealPrograms`, not among them: most of their time they wait.
 @Suite(
     .scoped,
+    .openGossip,
     .whenAsked,
     .unlabelled,
     .serialized,

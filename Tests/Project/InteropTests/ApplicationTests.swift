@@ -43,10 +43,11 @@ extension RealPrograms {
         ) throws {
             let port = TestPort.next()
             try Self.start(application, ["\(port)", "/proxy/node2"])
-            let (_, url) = try Self.nodes(beside: port)
+            let (_, typed) = try Self.nodes(beside: port)
+            let url = typed.replacing("127.0.0.1", with: "proxy.localhost")
             let page = try BrowserPage()
-            // The browser is led to the folder, where relative links begin.
-            try page.go(to: String(url.dropLast()))
+            // The browser is led to another origin, and to the folder, where relative links begin.
+            try page.go(to: String(typed.dropLast()))
             for (text, notes) in [("one", "one"), ("two", "onetwo")] {
                 try page.waits("the form", until: "document.forms.length === 1")
                 try page.run(
@@ -71,7 +72,7 @@ extension RealPrograms {
                 TestPort.next(), TestPort.next(), TestPort.next(), TestPort.next()
             )
             let (origin, tokens) = ("https://localhost:\(secure)", Temporary.path())
-            try "s3cret".write(toFile: tokens, atomically: true, encoding: .utf8)
+            try Temporary.write(secret: "s3cret", to: tokens)
             try Self.start("django_site.py", ["\(web)", "\(chat)", origin, Temporary.path()])
             let two = try NodeProcess.local(
                 "node2",
@@ -131,9 +132,10 @@ extension RealPrograms {
         func `a WebSocket stays open through two nodes`() throws {
             let port = TestPort.next()
             try Self.start("echo_socket.py", ["\(port)"])
-            let (_, url) = try Self.nodes(beside: port)
+            let (_, typed) = try Self.nodes(beside: port)
+            let url = typed.replacing("127.0.0.1", with: "proxy.localhost")
             let page = try BrowserPage()
-            try page.go(to: url)
+            try page.go(to: typed)
             try page.waits("an answer", until: "location.href === '\(url)'")
             try page.run(
                 """
@@ -235,7 +237,7 @@ extension RealPrograms {
         {
             let folder = try Temporary.folder()
             let tokens = folder.appendingPathComponent("tokens")
-            try "s3cret\n".write(to: tokens, atomically: true, encoding: .utf8)
+            try Temporary.write(secret: "s3cret\n", to: tokens.path)
             let pages = folder.appendingPathComponent("pages")
             try FileManager.default.createDirectory(
                 at: pages,

@@ -62,7 +62,7 @@ extension RealPrograms {
         {
             let port = TestPort.next()
             let tokens = try Temporary.folder().appending(path: "tokens")
-            try Data("s3cret\n".utf8).write(to: tokens)
+            try Temporary.write(secret: "s3cret\n", to: tokens.path)
             chmod(tokens.path, 0o600)
             let origin = "http://localhost:\(port)"
             let node = try NodeProcess.local(
@@ -109,7 +109,7 @@ extension RealPrograms {
 
         @Test func `without the token a browser sees health alone`() throws {
             let file = Temporary.path()
-            try "s3cret".write(toFile: file, atomically: true, encoding: .utf8)
+            try Temporary.write(secret: "s3cret", to: file)
             let node = try NodeProcess.local("node1", ["--http-token-file", file])
             let members = try Browser.text(of: node.url + "/members")
             #expect(!members.contains("node1"))

@@ -27,12 +27,12 @@ extension RealPrograms {
                 }
             }
             let back = try await Node.forTest("back") {
-                $0.lanes = true
+                ($0.lanes, $0.keys) = (true, [TestKey.bytes])
                 $0.metadata = Array(#"{"pingd":{"v":1},"pingd.svc":"~00000700001"}"#.utf8)
             }
             try back.serve("pingd.record") { [record] _ in Array(record.utf8) }
             let arguments = ["--dns", "127.0.0.1:\(dns)", "--join", back.advertisedAddress]
-            node = try NodeProcess("web1", arguments)
+            node = try NodeProcess("web1", arguments + ["--key", TestKey.text])
             try eventually { try node.ask("GET /services/api").status == 200 }
         }
 

@@ -35,7 +35,7 @@ extension RealPrograms {
             try page.waits("both members", until: Self.isLive(2))
             try page.waits(
                 "that all is well",
-                until: "document.getElementById('status').innerText.startsWith('All is well')"
+                until: "document.getElementById('status').innerText.startsWith('No problems found')"
             )
             other.program.send(signal: SIGKILL)
             let isFirst = """
@@ -145,7 +145,9 @@ extension RealPrograms {
             try page.close()
         }
 
-        @Test func `before an older node the page leaves out what that node cannot tell`() throws {
+        @Test func `behind a proxy that hides routes the page leaves out what it cannot know`()
+            throws
+        {
             let node = try NodeProcess.local("node1")
             let page = try BrowserPage()
             let missing = ["status", "history", "samples"]

@@ -21,7 +21,7 @@ extension RealPrograms {
             let page = try BrowserPage()
             try page.resize(1_280, 880)
             try page.go(to: watcher.url)
-            try page.waits("that all is well", until: "\(title) === 'All is well'")
+            try page.waits("that all is well", until: "\(title) === 'No problems found'")
             try page.waits("both", until: "document.querySelectorAll('#rows tr').length === 2")
             #expect(try page.text(of: "self") == "watcher")
             #expect(try page.value("!document.getElementById('send').offsetParent", as: Bool.self))

@@ -18,7 +18,7 @@ extension RealPrograms {
             try eventually { try node.ask("GET /services/api/proxy/").status == 500 }
             try page.go(to: node.url)
             let list = "document.getElementById('service-list')?.innerText"
-            try page.waits("the figures", until: "/<i>web1[^]*100 % errors\\s+p99/.test(\(list))")
+            try page.waits("the figures", until: "/<i>web1[^]*100 % 5xx\\s+p99/.test(\(list))")
             #expect(try page.text(of: "services-note").hasSuffix("through <i>web1"))
             try page.close()
         }
@@ -37,8 +37,12 @@ extension RealPrograms {
                     + ["--publish", "localhost=api,gone.test=none"]
             )
             try eventually { try gateway.ask("GET /readyz").status == 200 }
-            try eventually {
-                try TestConnection(listener, request: "GET /").lastResponse().status == 500
+            for visitor in 1...12 {
+                let fields = ["X-Forwarded-For: 198.51.100.\(visitor)"]
+                try eventually {
+                    try TestConnection(listener, request: "GET /<b>", fields: fields)
+                        .lastResponse().status == 500
+                }
             }
             let page = try BrowserPage()
             try page.go(to: back.url)
@@ -54,14 +58,14 @@ extension RealPrograms {
             )
             #expect(try page.text(of: "overview").contains("1 down"))
             for (part, expected) in [
-                ("> li:last-child", "healthy\\s+back"), (".failures", "status 500.*<i>web1"),
+                ("#site-list > li:last-child details", "healthy\\s+back"),
+                ("#request-list", "500\\s+GET localhost.<b>.*<i>web1 → back"),
             ] {
                 try page.waits(
                     "the next level",
                     until:
-                        "(document.querySelector('#site-list \(part) summary')"
-                        + ".parentNode.open = true)"
-                        + " && /\(expected)/.test(\(list))"
+                        "(document.querySelector('\(part)').open = true)"
+                        + " && /\(expected)/.test(document.querySelector('\(part)').innerText)"
                 )
             }
             #expect(page.events("Runtime.exceptionThrown").isEmpty)
@@ -105,7 +109,6 @@ extension RealPrograms {
                 /this node, <i>web1[^]*% 4xx[^]*Backlog of orders\\s+1\\s*waiting[^]*<i>back/
                   .test(document.getElementById('trends')?.innerText)
                   && /% 4xx/.test(document.getElementById('site-list').innerText)
-                  && /Whether visitors reach/.test(document.getElementById('unseen').innerText)
                   && document.querySelector('#trends path.line') !== null
                 """
             try eventually("both charts", within: .seconds(90)) {

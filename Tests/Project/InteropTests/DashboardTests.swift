@@ -280,7 +280,7 @@ extension RealPrograms {
 
         @Test func `the page asks for the token, and says what a token is not for`() throws {
             let file = try Temporary.folder().appendingPathComponent("tokens")
-            try "s3cret\nl00k read\n".write(to: file, atomically: true, encoding: .utf8)
+            try Temporary.write(secret: "s3cret\nl00k read\n", to: file.path)
             let node = try NodeProcess.local("node1", ["--http-token-file", file.path])
             let page = try BrowserPage()
             try page.go(to: node.url)

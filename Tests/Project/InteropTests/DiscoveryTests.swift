@@ -7,6 +7,7 @@ import Testing
 /// Nodes that find each other by multicast DNS, each on a host of its own.
 @Suite(
     .scoped,
+    .openGossip,
     .whenAsked,
     .unlabelled,
     .serialized,

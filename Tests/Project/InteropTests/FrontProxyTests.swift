@@ -21,7 +21,7 @@ extension RealPrograms {
 
             init() throws {
                 file = try Temporary.folder().appending(path: "tokens")
-                try Data("s3cret\n".utf8).write(to: file)
+                try Temporary.write(secret: "s3cret\n", to: file.path)
                 chmod(file.path, 0o600)
                 words = ["--header", "Authorization: Bearer s3cret"]
             }

@@ -13,14 +13,13 @@ extension RealPrograms {
         /// Lanes in each of two loads.
         private static let streams = 5_000
 
-        @Test(arguments: [false, true])
-        func `mutated lanes take nothing, and the other lane goes on`(isSealed: Bool) async throws {
-            let nodes = try Self.start(isSealed: isSealed)
+        @Test func `mutated lanes take nothing, and the other lane goes on`() async throws {
+            let nodes = try Self.start()
             let friend = try nodes.friend.counters()
-            try Self.expectCounted(seed: 1, isSealed, nodes)
+            try Self.expectCounted(seed: 1, nodes)
             let warm = try #require(ProcessStatistics(of: nodes.victim.program))
             async let exchanged: Void = Self.exchange(nodes, times: 40)
-            try Self.expectCounted(seed: 2, isSealed, nodes)
+            try Self.expectCounted(seed: 2, nodes)
             try await exchanged
             try Self.expectFlat(nodes.victim, since: warm)
             try nodes.expectWork()
@@ -32,18 +31,16 @@ extension RealPrograms {
         }
 
         /// A node with a friend and a lane to it, and members that are none, which nobody probes.
-        private static func start(
-            isSealed: Bool,
-            ghosts: Int = 1
-        ) throws -> HostileNodes {
+        private static func start(ghosts: Int = 1) throws -> HostileNodes {
             var options = ["--probe-interval", "0s", "--inbox-messages", "1000"]
             // A push/pull with a ghost fails, and would be counted among the attacker's streams.
             options += ["--push-pull-interval", "0s"]
-            if isSealed { options += ["--key", Data(key).base64EncodedString()] }
+            // The limits of lanes hold for each thread.
+            options += ["--key", Data(key).base64EncodedString(), "--http-threads", "1"]
             let nodes = try HostileNodes.start(options)
             let encoder = PacketEncoder(
                 compression: false,
-                encryption: isSealed ? secrets.map { Encryption($0.envelope) } : nil
+                encryption: secrets.map { Encryption($0.envelope) }
             )
             let ping = encoder.encode(Ping(sequenceNumber: 1, node: "").encoded(), checksum: false)
             try Attacker.attack(nodes.victim, net: 98, tcpCheck: ping) { attacker in
@@ -77,13 +74,8 @@ extension RealPrograms {
         }
 
         /// Opens the lanes, one after the other; what became of each is counted.
-        private static func expectCounted(
-            seed: UInt64,
-            _ isSealed: Bool,
-            _ nodes: HostileNodes
-        ) throws {
+        private static func expectCounted(seed: UInt64, _ nodes: HostileNodes) throws {
             let before = try nodes.victim.counters()
-            let secrets = isSealed ? secrets : nil
             try Attacker.attack(nodes.victim, net: UInt8(98 + seed)) { attacker in
                 var mutation = Mutation(seed: seed)
                 for number in 0..<streams {
@@ -153,7 +145,7 @@ extension RealPrograms {
 
         @Test func `a flood of openings gets no more than its share, and nothing for long`() throws
         {
-            let nodes = try Self.start(isSealed: false, ghosts: 40)
+            let nodes = try Self.start(ghosts: 40)
             let friend = try nodes.friend.counters()
             let before = try nodes.victim.counters()
             let warm = try #require(ProcessStatistics(of: nodes.victim.program))
@@ -185,7 +177,7 @@ extension RealPrograms {
             var (hellos, refusals) = (0, 0)
             var liars: [LaneLiar] = []
             for number in 0..<openings {
-                let liar = try LaneLiar(attacker)
+                let liar = try LaneLiar(attacker, secrets)
                 let name = "ghost\(number % ghosts)"
                 switch liar.open(as: name, to: "victim", seed: UInt64(number))?.first {
                 case 1: hellos += 1
@@ -202,7 +194,7 @@ extension RealPrograms {
         @Test func `openings that come in drops, and lanes that say nothing, end in their time`()
             throws
         {
-            let nodes = try Self.start(isSealed: false, ghosts: 40)
+            let nodes = try Self.start(ghosts: 40)
             let before = try nodes.victim.counters()
             let warm = try #require(ProcessStatistics(of: nodes.victim.program))
             try Attacker.attack(nodes.victim, net: 105) { attacker in
@@ -221,11 +213,11 @@ extension RealPrograms {
         private static func tarry(_ attacker: Attacker) throws {
             var liars: [LaneLiar] = []
             for number in 0..<40 {
-                let half = try LaneLiar(attacker)
-                half.write([0x70, 1, 0, 0, 1, 1, 0])
-                let silent = try LaneLiar(attacker)
+                let half = try LaneLiar(attacker, secrets)
+                half.write(Array(half.framed([0x70, 1, 0, 0, 1, 1, 0]).prefix(7)))
+                let silent = try LaneLiar(attacker, secrets)
                 silent.open(as: "ghost\(number)", to: "victim", seed: UInt64(number))
-                silent.write([0, 0, 0, 12, 1, 0])
+                silent.write([0, 0, 0, 40, 1, 0])
                 liars += [half, silent]
             }
             for liar in liars { try liar.waitForEnd() }

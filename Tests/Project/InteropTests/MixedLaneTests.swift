@@ -99,17 +99,10 @@ extension RealPrograms {
         }
 
         /// A stock node whose metadata claims what it cannot do.
-        @Test(arguments: [false, true])
-        func `a Go node that claims to have lanes soon gets streams`(isSealed: Bool) throws {
+        @Test func `a Go node that claims to have lanes soon gets streams`() throws {
             let claim = #"{"pingd":{"v":1}}"#
-            let go = try GoPeer.start(
-                "go1",
-                ["-v", "-meta", claim] + (isSealed ? ["-key", Self.key] : [])
-            )
-            let swift = try NodeProcess.local(
-                "swift1",
-                ["--join", go.address] + (isSealed ? ["--key", Self.key] : [])
-            )
+            let go = try GoPeer.start("go1", ["-v", "-meta", claim, "-key", Self.key])
+            let swift = try NodeProcess.local("swift1", ["--join", go.address, "--key", Self.key])
             try swift.sees(alive: "go1", "swift1")
             try go.event("join", of: "swift1")
             for number in 1...20 { try Self.exchange(swift, go, "\(number)") }

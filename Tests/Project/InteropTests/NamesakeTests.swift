@@ -49,7 +49,7 @@ extension RealPrograms {
             let mark = go.mark
             let intruder = try TestProgram("pingd").start([
                 "--name", "web", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--join",
-                go.address,
+                go.address, "--gossip-insecure",
             ])
             try go.event("conflict", from: mark) { $0.event == "conflict" }
             #expect(try intruder.waitForExit(within: .seconds(10)) == 77)

@@ -8,6 +8,7 @@ import Testing
 /// Beside the tests of `RealPrograms`, not among them: most of their time they wait.
 @Suite(
     .scoped,
+    .openGossip,
     .whenAsked,
     .unlabelled,
     .enabled(if: TestRun.hasNamespaces, "needs root, and ip of the package iproute2")

@@ -11,7 +11,10 @@ extension RealPrograms {
     struct ProxyProtocolTests {
         private func file(_ bytes: some Sequence<UInt8>) throws -> URL {
             let file: URL = try Temporary.folder().appending(path: "file")
-            try Data(bytes).write(to: file)
+            try Temporary.write(
+                secret: String(decoding: Array(bytes), as: UTF8.self),
+                to: file.path
+            )
             return file
         }
 

@@ -85,13 +85,14 @@ extension RealPrograms {
             "//docs//%69ndex.html?a=b", "/docs/deep/a.mp4", "/plain", "/.well-known/a.txt", "/link",
         ]
         private static let others: [String] = [
-            "/docs", "/docs/deep?a=%20", "/missing", "/plain/", "/plain/a", "/pipe", "/a%00",
+            "/docs", "/docs?a=%20", "/missing", "/plain/", "/plain/a", "/pipe", "/a%00",
             "/%zz",
         ]
         /// The differences that docs/recipes/static-files.md states, with pingd's status.
         private static let differences: [(path: String, fields: [String], status: Int)] = [
             ("/.env", [], 404), ("/docs/../plain", [], 404), ("/./plain", [], 404),
             ("/docs%2Findex.html", [], 404), ("/private", [], 403), ("/docs/deep/", [], 404),
+            ("/docs/deep", [], 404), ("/index", [], 200),
             ("/", ["Range: bytes=5-2"], 200), ("/", ["Range: bytes=0-1,5-6"], 200),
             ("/", ["If-None-Match: TAG", "If-Modified-Since: " + past], 304),
         ]
@@ -233,6 +234,23 @@ extension RealPrograms {
                     #expect(got.status == Self.differences[index].status, comment)
                     #expect(got.status != wanted[index].status, comment)
                 }
+            }
+        }
+
+        @Test(.enabled(if: TestRun.has(FrontProxy.Kind.nginx.program)))
+        func `each suffix that nginx knows has a type`() throws {
+            let table = try String(contentsOfFile: "/etc/nginx/mime.types", encoding: .utf8)
+            let suffixes = table.split(separator: ";").filter { !$0.contains("octet-stream") }
+                .flatMap {
+                    $0.split(whereSeparator: \.isWhitespace).reversed().prefix { !$0.contains("/") }
+                }
+                .filter { $0 != "}" }
+            #expect(suffixes.count > 90)
+            for suffix in suffixes { try write("a.\(suffix)", [0]) }
+            try publish()
+            let heads = suffixes.map { Question(method: "HEAD", path: "/a.\($0)", fields: []) }
+            for (suffix, got) in zip(suffixes, try ask(heads, at: "http://127.0.0.1:\(near)")) {
+                #expect(got.fields["content-type"] != "application/octet-stream", "\(suffix)")
             }
         }
 

@@ -7,5 +7,5 @@ import Testing
 ///
 /// They watch timers of real processes, and a machine with a dozen clusters on it keeps no time.
 /// `scripts/test --peers` runs three of the nested suites at once, each in its own network.
-@Suite(.scoped, .whenAsked, .unlabelled, .serialized)
+@Suite(.scoped, .whenAsked, .unlabelled, .openGossip, .serialized)
 enum RealPrograms {}

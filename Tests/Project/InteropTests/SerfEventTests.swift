@@ -7,6 +7,7 @@ import Testing
 /// Events and queries between pingd and Serf's agents, as their users send them.
 @Suite(
     .scoped,
+    .openGossip,
     .whenAsked,
     .unlabelled,
     .serialized,

@@ -7,6 +7,7 @@ import Testing
 /// Keys and distances in one cluster with Serf agents (docs/internals/serf-protocol.md §15, §17).
 @Suite(
     .scoped,
+    .openGossip,
     .whenAsked,
     .unlabelled,
     .serialized,
@@ -40,7 +41,9 @@ struct SerfKeysTests {
 
     @Test func `pingctl replaces the key of Serf agents`() throws {
         let serf = try SerfAgent.start("serf1", ["-encrypt=\(Self.old)"])
-        let flags = ["--serf", "--key", Self.old, "--join", serf.address]
+        let flags = [
+            "--serf", "--key", Self.old, "--keyring", Temporary.path(), "--join", serf.address,
+        ]
         let swift = try NodeProcess.local("swift1", flags)
         try serf.lists("swift1", "alive")
         try swift.sees(alive: "serf1", "swift1")

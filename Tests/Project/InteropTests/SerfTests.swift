@@ -10,6 +10,7 @@ import Testing
 /// Beside the tests of `RealPrograms`, not among them: most of their time they wait.
 @Suite(
     .scoped,
+    .openGossip,
     .whenAsked,
     .unlabelled,
     .serialized,
@@ -132,7 +133,7 @@ struct SerfTests {
         let serf = try SerfAgent.start("app")
         let outcome = try TestProgram("pingd").run([
             "--serf", "--name", "app", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--join",
-            serf.address,
+            serf.address, "--gossip-insecure",
         ])
         #expect(outcome.status == 77)
         #expect(outcome.errors.contains("at \(serf.address); start this node with another --name"))

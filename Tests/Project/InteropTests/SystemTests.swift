@@ -143,7 +143,8 @@ extension RealPrograms {
         ])
         func `a bad setting ends the start with a clear line`(start: BadStart) throws {
             let ended = try TestProgram("pingd").run(
-                ["--bind", "127.0.0.1:\(TestPort.next())", "--http", "127.0.0.1:0"] + start.words
+                start.words,
+                environment: ["PINGD_BIND": TestPort.address(), "PINGD_HTTP": "127.0.0.1:0"]
             )
             #expect(ended.status == start.status, "\(ended.errors)")
             #expect(ended.output == "")

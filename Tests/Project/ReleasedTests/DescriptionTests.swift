@@ -4,9 +4,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A client that was written for a released `openapi.yaml` finds everything in today's.
+/// A client that was written for the last release's `openapi.yaml` finds everything in today's.
 ///
-/// `scripts/soak --api` asks a running node whether it behaves as the description of 0.1.0 says.
+/// `scripts/soak --api` asks a running node whether it behaves as that description says.
 @Suite(.scoped) struct DescriptionTests {
     private static let records =
         FileManager.default.subpaths(atPath: Released.folder.path)?
@@ -16,8 +16,8 @@ import Testing
         return APIPromises(try YAMLTree.read(Data(contentsOf: file))).lines
     }
 
-    @Test func `the descriptions of the releases are found`() {
-        #expect(Self.records.count >= 6)
+    @Test func `the description of the last release is found, and no other`() {
+        #expect(Self.records.count == 1)
     }
 
     @Test(arguments: records)
@@ -26,7 +26,7 @@ import Testing
     ) throws {
         let released = APIPromises(try YAMLTree.read(Released.data(record))).lines
         #expect(released.count > 1_000)
-        for line in try released.subtracting(Self.present.get()).sorted() {
+        for line in try Released.promised(released.subtracting(Self.present.get())).sorted() {
             Issue.record("openapi.yaml says no longer: \(line)")
         }
     }

@@ -2,6 +2,7 @@
 
 import Determinism
 import LinkDiagnosis
+import MemberTraits
 import Messaging
 import OutboxProtocol
 import ServiceRouting
@@ -59,18 +60,14 @@ import Testing
         try Released.expectKept("service-tag.txt", in: lines)
     }
 
-    @Test func `the tags of jobs and findings are written and read as they were released`() throws {
-        let jobs = [JobTag.HolderState.holding, .draining, .stopped]
-            .map { JobTag($0, run: 1_798_370_963_000, release: .fifth) }
+    @Test func `the tag of findings is written and read as it was released`() throws {
         let findings =
             [FindingTag.Level.unknown, .warning, .error]
             .map { FindingTag.found($0, digest: 123_456) } + [.nothing]
-        #expect(jobs.map { JobTag($0.value) } == jobs)
         #expect(findings.map { FindingTag($0.value) } == findings)
         try Released.expectKept(
             "tags.txt",
-            in: jobs.map { "\($0.holderState): \(ReservedTag.jobs.rawValue)=\($0.value)" }
-                + findings.map { "rank \($0.rank): \(ReservedTag.findings.rawValue)=\($0.value)" }
+            in: findings.map { "rank \($0.rank): \(ReservedTag.findings.rawValue)=\($0.value)" }
         )
     }
 
@@ -78,14 +75,13 @@ import Testing
         throws
     {
         let jobs = [JobTag.HolderState.holding, .draining, .stopped]
-            .map { JobTag($0, run: 1_798_370_963_000, release: .sixth) }
+            .map { JobTag($0, run: 1_798_370_963_000, hasFourthForm: false) }
         let stops = ["api": ServiceLoss(at: 1_798_370_963), "db": ServiceLoss(at: 1)]
         let idle = try #require(ServiceLoss.tag(of: stops))
         let endings: [MemberEnding] = [.stop, .leave]
         #expect(jobs.map { JobTag($0.value) } == jobs)
-        // 0.6.0 reads the run of a later release, whose tag is no longer.
         let later = JobTag(.holding, run: 1_798_370_963_000)
-        #expect(later.value.lowercased() == jobs[0].value && JobTag(later.value) == later)
+        #expect(later.value == "h-00MY5RMZW8" && JobTag(later.value) == later)
         #expect(
             MemberTags(["pingd.idle": idle]).lostServices == stops
         )
@@ -155,10 +151,10 @@ import Testing
         )
         let checked = CheckedBatch(body: header.bytes + batch.bytes, isNext: true)
         #expect(CheckedBatch(checked.bytes) == checked)
-        let full = InboxFull(held: 4, highest: 9)
+        let full = PartlyHeld(held: 4, highest: 9)
         #expect(OutboxBatch(batch.bytes)?.entries == entries)
         #expect(NextBatchHeader(header.bytes + batch.bytes) == header)
-        #expect(InboxFull(full.text)?.held == 4)
+        #expect(PartlyHeld(full.text)?.held == 4)
         try Released.expectKept(
             "methods/deliver-forms.txt",
             in: [
@@ -205,71 +201,6 @@ import Testing
                 "rejected: \(RecordReply.rejected.bytes.escaped)",
                 "tag: \(tag.value(within: 512, hasLanes: true))",
             ]
-        )
-    }
-
-    @Test func `the calls and replies of job queues have the bytes that were released`() throws {
-        var job = Job(7, in: "q", JobOptions(), by: "one", replicas: ["one", "two"], at: .origin)
-        job.state = .waiting(due: .origin - .seconds(2))
-        let token = LeaseToken(job: 7, lease: 2, member: "one")
-        let content = JobContent([65])
-        let actions: [QueueRequest.Action] = [
-            .add([NewJob(id: 7, JobChoices(JobOptions()), content)], minCopies: 2),
-            .lease(limit: 3, duration: .seconds(30), wait: .seconds(1), worker: "w"),
-            .acknowledge([token]), .extend([token], by: .seconds(1), worker: "w"),
-            .release([token], delay: .seconds(1)), .giveBack([token]),
-            .listDead(after: 7, limit: 3, hasPayloads: true), .endDead([7], isDiscarded: true),
-            .count,
-        ]
-        let replies: [QueueReply] = [
-            .later, .failed, .added(copies: 2, isRepeated: false), .refused(.diskFull, limit: 9),
-            .leased([.init(token: token, attempt: 1, attemptLimit: 60, content: content)]),
-            .outcomes([.changed, .outdated, .later, .ask("two")]),
-            .dead([.init(id: 7, attempt: 2, isExpired: true, age: .seconds(1), content: content)]),
-            .counts(
-                [
-                    QueueCount(
-                        queue: "q",
-                        waiting: 1,
-                        running: 2,
-                        delayed: 3,
-                        dead: 4,
-                        failing: 5,
-                        onOneDisk: 6,
-                        bytes: 7,
-                        workers: 8,
-                        oldest: .seconds(9)
-                    )
-                ],
-                limitBytes: 10
-            ),
-        ]
-        let entries = [JobSyncCall.Entry(job: job, contents: [content])]
-        let call = JobSyncCall(
-            run: 1,
-            calleeRun: 2,
-            entries: entries,
-            primaries: ["one": 3],
-            form: .first
-        )
-        let reply = JobSyncReply(
-            run: 2,
-            answers: [.stored(1), .lacking(1), .newer(job)],
-            isFull: true,
-            form: .first
-        )
-        let requests = actions.map { QueueRequest($0, in: "q", form: .first) }
-        #expect(requests.map { QueueRequest.read($0.bytes) } == requests)
-        #expect(replies.map { QueueReply.read($0.bytes(in: .first)) } == replies)
-        #expect(JobSyncCall.read(call.bytes) == call && JobSyncReply.read(reply.bytes) == reply)
-        // Nodes must agree on the ids of a key, and on the queue that an id belongs to.
-        let id = JobIDs.keyed(2, key: [1, 2, 3, 4, 5, 6, 7, 8], payloads: [9, 10, 11], for: "q")[1]
-        try Released.expectKept(
-            "methods/job-forms.txt",
-            in: requests.map { "queue call: \($0.bytes.escaped)" }
-                + replies.map { "queue reply: \($0.bytes(in: .first).escaped)" }
-                + ["sync call: \(call.bytes.escaped)", "sync reply: \(reply.bytes.escaped)"]
-                + ["token: \(token.text)", "id: \(id.jobText)"]
         )
     }
 

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import GatewayAPI
 import TestSupport
 import Testing
 
 @testable import JobQueue
 
-/// The bytes of `pingd.queue` and `pingd.job-sync` in their second form (0.6.0) and third (0.7.0).
+/// The bytes of `pingd.queue` and `pingd.job-sync` in the form of 0.9.0.
 @Suite(.scoped) struct JobFormTests {
     private let token = LeaseToken(job: 7, lease: 2, member: "one")
     private let content = JobContent([65], attributes: ["trace": "a1"])
@@ -35,21 +36,23 @@ import Testing
         settings.isPaused = true
     }
 
-    private static let forms: [JobForm] = [.second, .third]
+    private let form = JobForm.third
 
-    private func record(_ name: String, _ form: JobForm) -> String {
-        "methods/\(name)\(form == .third ? "-3" : "").txt"
-    }
-
-    @Test(arguments: forms) func `requests have the bytes that were released`(form: JobForm) throws
-    {
+    @Test func `requests have the bytes that were released`() throws {
+        var fallback = JobChoices()
+        fallback.delay = JobOptions().delay
+        fallback.ttl = JobOptions().ttl
+        fallback.attemptLimit = JobOptions().attemptLimit
+        fallback.backoff = JobOptions().backoff
+        var later = settings
+        later.maxWait = .seconds(60)
         var added = NewJob(id: 7, settings.defaults, content)
-        added.fallback = JobChoices(JobOptions())
+        added.fallback = fallback
         var purge = JobPurge([.waiting, .delayed], upTo: cutoff, includesCopies: true)
         purge.after = job.position
         var change = SettingsChange(settings, revision: 8)
         change.fields = [.lease, .ttl, .paused]
-        var actions: [QueueRequest.Action] = [
+        let actions: [QueueRequest.Action] = [
             .add([added], minCopies: 2),
             .lease(limit: 3, duration: nil, wait: .seconds(1), worker: "w"),
             .acknowledge([token]), .extend([token], by: .seconds(1), worker: "w"),
@@ -58,18 +61,14 @@ import Testing
             .endDead([7], isDiscarded: true), .count, .probe(wasSilent: true),
             .list(.delayed, after: job.position, limit: 3), .show(7), .cancel([7]), .run([7]),
             .cutoff(age: .seconds(1)), .purge(purge), .settings(nil), .settings(change), .confirm,
+            .free([7]), .settings(SettingsChange(later, revision: 9)),
         ]
-        if form == .third {
-            var later = settings
-            later.maxWait = .seconds(60)
-            actions += [.free([7]), .settings(SettingsChange(later, revision: 9))]
-        }
         let requests = actions.map { QueueRequest($0, in: "q", form: form) }
         #expect(requests.map { QueueRequest.read($0.bytes) } == requests)
-        try Released.expectKept(record("queue-calls", form), in: requests.map(\.bytes.escaped))
+        try Released.expectKept("methods/queue-calls.txt", in: requests.map(\.bytes.escaped))
     }
 
-    @Test(arguments: forms) func `replies have the bytes that were released`(form: JobForm) throws {
+    @Test func `replies have the bytes that were released`() throws {
         var leased = JobRequests.Leased(
             token: token,
             attempt: 1,
@@ -94,39 +93,47 @@ import Testing
             .leased([leased]), .dead([dead]), .counts([count], limitBytes: 10),
             .jobs([JobView(job: job, state: .running, content: content)], next: job.position),
             .purged(3, next: job.position), .settings(settings, copies: 2), .cutoff(cutoff),
-            .superseded(by: 9),
+            .superseded(by: 9), .later, .failed, .added(copies: 2, isRepeated: false),
+            .refused(.diskFull, limit: 9), .outcomes([.changed, .outdated, .later, .ask("two")]),
         ]
-        if form == .third {
-            count.standIns = ["two": QueueCount(queue: "", waiting: 1, bytes: 257)]
-            count.overruled = ["three"]
-            replies.append(.counts([count], limitBytes: 10))
-            count.move = JobMoves.Report(milliseconds: 300, members: 2)
-            replies.append(.counts([count], limitBytes: 10))
-        }
+        count.standIns = ["two": QueueCount(queue: "", waiting: 1, bytes: 257)]
+        count.overruled = ["three"]
+        replies.append(.counts([count], limitBytes: 10))
+        count.move = JobMoves.Report(milliseconds: 300, members: 2)
+        replies.append(.counts([count], limitBytes: 10))
         let bytes = replies.map { $0.bytes(in: form) }
         #expect(bytes.map(QueueReply.read) == replies)
-        try Released.expectKept(record("queue-replies", form), in: bytes.map(\.escaped))
+        try Released.expectKept("methods/queue-replies.txt", in: bytes.map(\.escaped))
     }
 
-    @Test
-    func
-        `only the third form has maxWait, so that an earlier release reads the rest`()
-    {
+    @Test(arguments: [[], [0x80, 0]] as [[UInt8]])
+    func `a call in a form before that of 0.9.0 is not read`(mark: [UInt8]) {
+        let count = QueueRequest(.count, in: "q").bytes.dropFirst(2)
+        #expect(QueueRequest.read(mark + count) == nil)
+    }
+
+    @Test func `a queue for dead letters is stored and sent in bytes that 0.9.0 reads`() {
         var later = settings
-        later.maxWait = .seconds(60)
+        later.deadLetterQueue = "failed"
+        var named = Job(7, in: "q", JobOptions(), by: "one", replicas: ["one"], at: .origin)
+        var asRead = named
+        named.settings = StoredSettings(later, revision: 8)
+        asRead.settings = StoredSettings(settings, revision: 8)
+        asRead.history.worker = "failed"
+        #expect(JobRecord(named).bytes == JobRecord(asRead).bytes)
+        #expect(JobRecord(named).bytes.withUnsafeBytes(JobRecord.read)?.job == named)
+        for form in [JobForm.third, .fourth] {
+            let call = JobSyncCall(run: 1, entries: [.init(job: named)], form: form)
+            #expect(JobSyncCall.read(call.bytes) == call)
+        }
         let reply = QueueReply.settings(later, copies: 2)
-        #expect(
-            reply.bytes(in: .second) == QueueReply.settings(settings, copies: 2).bytes(in: .second)
-        )
-        #expect(QueueReply.read(reply.bytes(in: .third)) == reply)
-        #expect(QueueRequest(.settings(.init(later, revision: 1)), in: "q").leastForm == .third)
+        #expect(QueueReply.read(reply.bytes(in: .third)) == .settings(settings, copies: 2))
+        #expect(QueueReply.read(reply.bytes(in: .fourth)) == reply)
     }
 
-    @Test(arguments: forms)
-    func `holders exchange jobs and settings in the bytes that were released`(form: JobForm) throws
-    {
+    @Test func `holders exchange jobs and settings in the bytes that were released`() throws {
         var job = job
-        job.count = form == .third ? 3 : 1
+        job.count = 3
         let stored = StoredSettings(settings, revision: 8)
         let id = JobIDs.settings(of: "q")
         var ofSettings = Job(id, in: "q", JobOptions(), by: "one", replicas: ["one"], at: .origin)
@@ -153,20 +160,21 @@ import Testing
             "call: \(call.bytes.escaped)", "reply: \(reply.bytes.escaped)",
             "id of the settings: \(id.jobText)",
         ]
-        if form == .third {
-            let check = JobSyncCall(
-                run: 1,
-                calleeRun: 2,
-                entries: [],
-                primaries: [:],
-                peerState: state,
-                questions: [.init(queue: "", key: 7)],
-                form: form
-            )
-            #expect(JobSyncCall.read(check.bytes) == check)
-            let brief = JobIDs.brieflyKeyed(1, hash: Array(1...32), for: "q")[0]
-            lines += ["check of keys: \(check.bytes.escaped)", "brief key: \(brief.jobText)"]
-        }
-        try Released.expectKept(record("job-sync", form), in: lines)
+        let check = JobSyncCall(
+            run: 1,
+            calleeRun: 2,
+            entries: [],
+            primaries: [:],
+            peerState: state,
+            questions: [.init(queue: "", key: 7)],
+            form: form
+        )
+        #expect(JobSyncCall.read(check.bytes) == check)
+        let brief = JobIDs.brieflyKeyed(1, hash: Array(1...32), for: "q")[0]
+        // Nodes must agree on the ids of a key, and on the queue that an id belongs to.
+        let keyed = JobIDs.keyed(2, key: Array(1...8), payloads: [9, 10, 11], for: "q")[1]
+        lines += ["id: \(keyed.jobText)", "token: \(token.text)"]
+        lines += ["check of keys: \(check.bytes.escaped)", "brief key: \(brief.jobText)"]
+        try Released.expectKept("methods/job-sync.txt", in: lines)
     }
 }

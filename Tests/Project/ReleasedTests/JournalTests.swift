@@ -9,7 +9,7 @@ import Testing
 ///
 /// `Tests/Released/README.md` says what is in it, and how a further format is recorded.
 @Suite(.scoped) struct JournalTests {
-    static let formats = (1...10).map { "journal-v\($0)" }
+    static let formats = (1...11).map { "journal-v\($0)" }
     /// Of format 3, as 0.3.0 wrote it.
     private static let batches: String = "journal-v3-batches"
     private static let durable = 1...3
@@ -31,7 +31,7 @@ import Testing
         format: String
     ) throws {
         let journal = try ReleasedJournal(format)
-        let node = try NodeProcess("one", ["--data-dir", journal.path])
+        let node = try NodeProcess("one", journal.options)
         try Self.expectSame(node.ask("GET /messages?limit=1000"), as: "\(format)/messages.json")
         try Self.expectSame(node.ask("GET /consumers"), as: "\(format)/consumers.json")
         try Self.expectSame(
@@ -47,7 +47,7 @@ import Testing
     }
 
     @Test func `a journal of format 7 has its settings, attributes and errors`() throws {
-        let node = try NodeProcess("one", ["--data-dir", ReleasedJournal("journal-v7").path])
+        let node = try NodeProcess("one", ReleasedJournal("journal-v7").options)
         try eventually("the member two to count as dead") {
             try node.ask("GET /queues").status == 200
         }
@@ -59,7 +59,7 @@ import Testing
     }
 
     @Test func `a journal of format 8 tells its cancelled job from its finished one`() throws {
-        let node = try NodeProcess("one", ["--data-dir", ReleasedJournal("journal-v8").path])
+        let node = try NodeProcess("one", ReleasedJournal("journal-v8").options)
         try eventually("the member two to count as dead") {
             try node.ask("GET /queues").status == 200
         }
@@ -74,7 +74,7 @@ import Testing
     }
 
     @Test func `a journal of format 9 has each job of a series that was cut`() throws {
-        let node = try NodeProcess("one", ["--data-dir", ReleasedJournal("journal-v9").path])
+        let node = try NodeProcess("one", ReleasedJournal("journal-v9").options)
         try eventually("the member two to count as dead") {
             try node.ask("GET /queues").status == 200
         }
@@ -89,7 +89,7 @@ import Testing
     }
 
     @Test func `a journal of format 10 has its sealed jobs`() throws {
-        let node = try NodeProcess("one", ["--data-dir", ReleasedJournal("journal-v10").path])
+        let node = try NodeProcess("one", ReleasedJournal("journal-v10").options)
         try eventually("the member two to count as dead") {
             try node.ask("GET /queues").status == 200
         }
@@ -98,12 +98,32 @@ import Testing
         try node.stop()
     }
 
+    @Test func `a journal of format 11 has its appended jobs and keys`() throws {
+        let node = try NodeProcess("one", ReleasedJournal("journal-v11").options)
+        try eventually("the member two to count as dead") {
+            try node.ask("GET /queues").status == 200
+        }
+        for key in ["stored", "logged"] {
+            let again = try node.ask(
+                "POST /queues/u/jobs",
+                fields: ["Idempotency-Key: \(key)"],
+                body: #"{"text":"\#(key)"}"#
+            )
+            let first = try JSONDecoder()
+                .decode(AddedJobsBody.self, from: Released.data("journal-v11/key-\(key).json"))
+            #expect(try again.decoded(AddedJobsBody.self).ids == first.ids)
+        }
+        let leased: LeasedJobsBody = try node.ask("POST /queues/u/lease?limit=9").decoded()
+        #expect(leased.jobs.map(\.text) == ["small", String(repeating: "large", count: 200)])
+        try node.stop()
+    }
+
     @Test(arguments: formats.dropFirst(5))
     func `a released journal has its jobs, its lease, its dead letter and its key`(format: String)
         throws
     {
         let journal = try ReleasedJournal(format)
-        let node = try NodeProcess("one", ["--data-dir", journal.path])
+        let node = try NodeProcess("one", journal.options)
         try eventually("the member two to count as dead") {
             try node.ask("GET /queues").status == 200
         }
@@ -132,7 +152,7 @@ import Testing
     @Test(arguments: formats)
     func `a consumer of a released journal goes on where it was`(format: String) throws {
         let journal = try ReleasedJournal(format)
-        let node = try NodeProcess("one", ["--data-dir", journal.path])
+        let node = try NodeProcess("one", journal.options)
         // `mail` acknowledges what it leased from the released version, and gets what follows.
         let leased = try Lease(Released.data("\(format)/leased.json"))
         let numbers = leased.messages.map(\.seq)
@@ -160,7 +180,7 @@ import Testing
     ) throws {
         let two = try NodeProcess("two")
         let journal = try ReleasedJournal(format, member: two.address)
-        let one = try NodeProcess("one", ["--data-dir", journal.path])
+        let one = try NodeProcess("one", journal.options)
         var texts: [String?] = []
         var next = "GET /messages?wait=30s&after=0"
         while texts.count < Self.durable.count {
@@ -189,7 +209,7 @@ import Testing
     @Test(arguments: formats.dropFirst(2))
     func `a released journal has the members that died, and their history`(format: String) throws {
         let journal = try ReleasedJournal(format)
-        let node = try NodeProcess("one", ["--data-dir", journal.path])
+        let node = try NodeProcess("one", journal.options)
         try Self.expectSame(node.ask("GET /history"), as: "\(format)/history.json")
         let former = try node.ask("GET /members/two").decoded(Former.self)
         #expect(
@@ -207,7 +227,7 @@ import Testing
         throws
     {
         let journal = try ReleasedJournal(Self.batches)
-        let node = try NodeProcess("one", ["--data-dir", journal.path])
+        let node = try NodeProcess("one", journal.options)
         try Self.expectSame(
             node.ask("GET /messages?limit=1000"),
             as: "\(Self.batches)/messages.json"
@@ -232,7 +252,7 @@ import Testing
     {
         let port = TestPort.next()
         let journal = try ReleasedJournal(Self.batches, member: "127.0.0.1:\(port)")
-        let one = try NodeProcess("one", ["--data-dir", journal.path])
+        let one = try NodeProcess("one", journal.options)
         let id = try SentMessage(Released.data("\(Self.batches)/batch.json")).id
         try Self.expectSame(one.ask("GET /send/\(id).5"), as: "\(Self.batches)/line-5.json")
         let two = try NodeProcess("two", ["--join", one.address], port: port)

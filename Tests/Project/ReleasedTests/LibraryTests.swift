@@ -20,11 +20,6 @@ import Testing
                 let readable = ["let \(property)", "var \(property) { get }"]
                 return (isWritable ? [] : readable + ["var \(property)"])
                     .contains { present.contains("\(type): \($0)") }
-            },
-            breaks: { line, released in
-                // A `switch` over all cases of an enum does not compile with one more.
-                guard let end = line.firstRange(of: ": case ")?.upperBound else { return false }
-                return released.contains { $0.hasPrefix(line[..<end]) }
             }
         )
     }

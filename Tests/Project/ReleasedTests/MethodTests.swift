@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test func `durable messages pass between today's node and a released one`() async throws {
-        try await MixedCluster.run("deliver", of: "pingd.deliver") { cluster in
+        try await MixedCluster.run("deliver", of: "pingd.deliver-checked") { cluster in
             // A batch of an earlier outbox, whose identity the replies then have.
             let batch: [UInt8] = Array(1...8) + [0, 0, 0, 0, 0, 0, 0, 1] + [0, 0, 0, 0]
             _ = try await cluster.peer
@@ -242,7 +242,7 @@ import Testing
         }
         try former.stop()
         try node.wait(forMembers: 1)
-        let reply = try await MixedCluster.member(beside: node, keys: [], port: port)
+        let reply = try await MixedCluster.member(beside: node, keys: [TestKey.bytes], port: port)
             .call("pingd.past", of: "one", body: [], timeout: .seconds(60))
         let names = String(decoding: reply, as: UTF8.self).split(separator: ",")
         #expect(Set(names) == ["api", "web"])
@@ -250,7 +250,7 @@ import Testing
 
     @Test func `today's holder ends the waiting lease of a released node`() async throws {
         let node = try NodeProcess("one", ["--data-dir", Temporary.path()])
-        let peer = try await MixedCluster.member(beside: node, keys: [])
+        let peer = try await MixedCluster.member(beside: node, keys: [TestKey.bytes])
         #expect(try node.ask("POST /queues/q/jobs?delay=1h", body: #"{"text":"a"}"#).status < 300)
         let lease = QueueRequest(
             .lease(limit: 1, duration: nil, wait: .seconds(300), worker: "w"),
@@ -278,7 +278,7 @@ import Testing
     /// `FormTests` have the bytes of trials, whose numbers differ with each measurement.
     @Test func `today's node tests its links for a released one`() async throws {
         let node = try NodeProcess("one")
-        let peer = try await MixedCluster.member(beside: node, keys: [])
+        let peer = try await MixedCluster.member(beside: node, keys: [TestKey.bytes])
         let call: [UInt8] = [0, 0x07, 0xD0] + [8] + "released".utf8 + [8] + "stranger".utf8
         let reply = try await peer.call("pingd.test", of: "one", body: call, timeout: .seconds(60))
         #expect(reply.count == 30 && reply[0] > 0)
@@ -293,7 +293,7 @@ import Testing
         (.method, "It does not allow the method PUT", "(--proxy-methods)."),
         (.path, "It does not allow that path", "(--proxy-path)."),
     ])
-    func `the cause of a refusal travels in the words that 0.4.0 writes and reads`(
+    func `the cause of a refusal travels in the words that were released`(
         cause: ProxyRefusal.Cause,
         clause: String,
         ending: String
@@ -306,25 +306,13 @@ import Testing
         #expect(try reader.next() == .refusal(ProxyRefusal(.notAllowed, sentence, cause: cause)))
     }
 
-    @Test func `a refusal after a response has a released code, and 0.4.0's is understood`() throws
-    {
+    @Test func `a refusal after a response is marked by a space`() throws {
         let own = ProxyRefusal(.broken, "No.", cause: .responseBegun)
-        #expect(ProxyFrameWriter.refusal(own) == [5, 0, 0, 0, 5, 5] + Array("No. ".utf8))
-        let released: [String: Bool] = [
-            "The application's response is malformed (fieldsTooLarge).": true,
-            "The headers of the application's response are too large; make them shorter.": true,
-            "The application closed the connection before its response was complete.": false,
-        ]
-        for (sentence, followsResponse) in released {
-            var reader = ProxyFrameReader(.response(isToHead: false))
-            reader.receive([5, 0, 0, 0, UInt8(sentence.utf8.count + 1), 5] + sentence.utf8)
-            let expected = ProxyRefusal(
-                .broken,
-                sentence,
-                cause: followsResponse ? .responseBegun : nil
-            )
-            #expect(try reader.next() == .refusal(expected))
-        }
+        let frame = [5, 0, 0, 0, 5, 5] + Array("No. ".utf8)
+        #expect(ProxyFrameWriter.refusal(own) == frame)
+        var reader = ProxyFrameReader(.response(isToHead: false))
+        reader.receive(frame)
+        #expect(try reader.next() == .refusal(own))
     }
 
     /// Covers the frames that a whole request and its response do not have.

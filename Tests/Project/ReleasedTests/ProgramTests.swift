@@ -7,6 +7,15 @@ import Testing
 /// Scripts, unit files and configurations that were written for a released version work with the
 /// present programs.
 @Suite(.scoped) struct ProgramTests {
+    @Test func `each intended break has its step under Upgrade in the changelog`() throws {
+        let changelog = try Data(contentsOf: Released.root.appending(path: "CHANGELOG.md"))
+        let steps = String(decoding: changelog, as: UTF8.self).components(separatedBy: "\n### ")
+            .filter { $0.hasPrefix("Upgrade\n") }
+        for (part, step) in try Released.breaks() {
+            #expect(steps.contains { $0.contains(step) }, "\(part)")
+        }
+    }
+
     @Test(arguments: ["pingd", "pingctl"])
     func `a program has every command and option that was released`(program: String) throws {
         try Released.expectKept(
@@ -76,7 +85,7 @@ import Testing
     @Test func `every value that the file took is accepted`() throws {
         try expectAccepted("files.yaml") { lines, folder in
             let file = folder.appending(path: "pingd.yaml")
-            try Data((lines.joined(separator: "\n") + "\n").utf8).write(to: file)
+            try Temporary.write(secret: lines.joined(separator: "\n") + "\n", to: file.path)
             return (["--config", file.path()], [:])
         }
     }
@@ -150,16 +159,16 @@ import Testing
         let silent = try ScriptedServer { peer, _ in try peer.skipUntilClose() }
         let node = try NodeProcess("one")
         let peer = try NodeProcess("two", ["--http-token-file", tokens])
-        let calm = try NodeProcess("calm", ["--key", "AAECAwQFBgcICQoLDA0ODw=="])
+        let calm = try NodeProcess("calm", ["--keyring", folder.appending(path: "keyring").path()])
         let journal = try ReleasedJournal("journal-v3")
-        let ailing = try NodeProcess("one", ["--data-dir", journal.path])
+        let ailing = try NodeProcess("one", journal.options)
         let programs = TestProgram.folder
         let environment = [
             "PATH": "\(programs.path()):/usr/bin:/bin", "NODE": node.url, "GUARDED": peer.url,
             "PEER": peer.address, "NOBODY": TestPort.address(),
             "SILENT": "127.0.0.1:\(silent.listener.port)",
             "CALM": calm.url, "AILING": ailing.url, "FOLDER": folder.path(),
-            "LABEL": TestLabel.text,
+            "LABEL": TestLabel.text, "KEYRING": TestKey.stateFolder + "/pingd/key",
         ]
         for line in try Released.lines("exit-codes.txt") {
             // On a busy machine, so short a time can end before the connection is made.

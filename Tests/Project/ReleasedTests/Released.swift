@@ -23,6 +23,21 @@ enum Released {
             .map(String.init).filter { !$0.hasPrefix("#") }
     }
 
+    /// The lines of `breaks.txt`.
+    static func breaks() throws -> [(part: String, step: String)] {
+        try lines("breaks.txt").map { line in
+            let parts = line.components(separatedBy: " => ")
+            try #require(parts.count == 2, "\(line)")
+            return (parts[0], parts[1])
+        }
+    }
+
+    /// The released lines that no upgrade step has ended.
+    static func promised(_ released: some Sequence<String>) throws -> [String] {
+        let parts = try breaks().map(\.part)
+        return released.filter { line in !parts.contains { line.contains($0) } }
+    }
+
     /// Fails for each line of a released list that `present` does not have any more.
     ///
     /// - `isKept`: whether a line that is missing is there in another form.
@@ -39,7 +54,7 @@ enum Released {
         let now = Set(present)
         #expect(!present.isEmpty, sourceLocation: sourceLocation)
         #expect(isRecording || !released.isEmpty, sourceLocation: sourceLocation)
-        let lost = released.filter { !now.contains($0) && !isKept($0, now) }
+        let lost = try promised(released).filter { !now.contains($0) && !isKept($0, now) }
         let breaking = present.filter { !known.contains($0) && breaks($0, released) }
         for line in lost {
             Issue.record("\(path): released, and lost: \(line)", sourceLocation: sourceLocation)

@@ -34,7 +34,10 @@ struct ReleasedCall: Sendable {
     func expect(body present: [UInt8]) {
         // A batch begins with the identity of its outbox, which is random.
         let random = ["pingd.deliver", "pingd.event"].contains(method) ? 8 : 0
-        let (now, then) = (present.dropFirst(random).escaped, body.dropFirst(random).escaped)
+        // The same batch is sent with its kind and checksum, whose bytes `FormTests` have.
+        let trailer = method == "pingd.deliver" ? 5 : 0
+        let now = present.dropFirst(random).dropLast(trailer).escaped
+        let then = body.dropFirst(random).escaped
         #expect(now == then, "the call of \(method)")
     }
 

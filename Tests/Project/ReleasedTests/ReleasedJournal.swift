@@ -16,6 +16,9 @@ struct ReleasedJournal {
     /// What `--data-dir` names.
     let path: String
 
+    /// Opens it with a key, without which a node would not return to the members in it.
+    var options: [String] { ["--data-dir", path, "--key", TestKey.text] }
+
     /// - `member`: where the member that the journal knows is looked for, `127.0.0.1:PORT`.
     /// - `authority`: the directory that has issued the certificates; `nil` leaves them out.
     init(_ name: String, member: String = TestPort.address(), authority: String? = nil) throws {

@@ -28,10 +28,12 @@ import Testing
 
     /// What a target may import although its group may not.
     private static let exceptions: [String: Set<String>] = [
+        "JSONText": ["FoundationEssentials"],
         "Terminal": ["FoundationEssentials"],
+        "CommandOptions": ["FoundationEssentials", "ArgumentParser"],
         "WireSecurity": ["Glibc"],
         "HTTP2": ["CNGHTTP2"],
-        "Inspection": ["TLS", "GatewayAPI", "Findings", "ServiceRouting"],
+        "Inspection": ["TLS", "GatewayAPI", "Findings", "MemberTraits", "ServiceRouting"],
         "Examples": ["Dispatch"],
     ]
 
@@ -41,9 +43,10 @@ import Testing
         let subjects = shared.union(["GatewayMessages", "GatewayJobs", "GatewayTraffic"])
         return [
             "GatewayRequests": [], "GatewayCluster": ["GatewayRequests"],
-            "GatewayMessages": shared, "GatewayJobs": shared, "GatewayTraffic": shared,
+            "GatewayMessages": shared, "GatewayJobs": shared, "GatewayDNS": shared,
+            "GatewayACME": shared, "GatewayTraffic": shared.union(["GatewayACME"]),
             "GatewaySQS": shared.union(["GatewayJobs"]), "GatewayHealth": subjects,
-            "Gateway": subjects.union(["GatewaySQS", "GatewayHealth"]),
+            "Gateway": subjects.union(["GatewaySQS", "GatewayDNS", "GatewayHealth"]),
         ]
     }()
 
@@ -51,7 +54,7 @@ import Testing
     private static let impureGroups: Set = ["System", "Library", "Programs"]
     private static let impureTargets: Set<String> = Set(layers.keys).union([
         "TLS", "HTTPServer", "HTTPClient", "WireSecurity", "MemberAddresses",
-        "Inspection", "Journal",
+        "Inspection", "Journal", "JobStorage",
     ])
 
     /// Any target may import these, which touch neither sockets, files nor clocks.

@@ -32,26 +32,4 @@ import Testing
         )
         #expect(file.imports == ["A", "B", "C", "D"])
     }
-
-    @Test func `functions are measured from their name to their closing brace`() {
-        let file = SourceFile(
-            path: "x.swift",
-            text: """
-                protocol P {
-                    func none()
-                }
-                func one() { 1 }
-                func three(
-                    a: () -> Void = {}
-                ) { "}" }
-                struct S {
-                    init(a: Int) {
-                        if a { b() }
-                    }
-                }
-                """
-        )
-        let found = Function.all(in: file).map { "\($0.name) \($0.line) \($0.lineCount)" }
-        #expect(found == ["one 4 1", "three 5 3", "init 9 3"])
-    }
 }

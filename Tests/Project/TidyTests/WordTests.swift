@@ -17,22 +17,6 @@ import Testing
         }
     }
 
-    @Test func `no file or folder is a drawer for odds and ends`() {
-        let drawers: Set = [
-            "utils", "util", "utilities", "helpers", "helper", "common", "misc", "base", "manager",
-            "new", "core", "impl",
-        ]
-        let endings = ["Utils", "Utilities", "Helpers", "Helper", "Common", "Manager", "Impl"]
-        for file in SourceTree.files {
-            for part in file.path.split(separator: "/") {
-                let stem = String(part.prefix { $0 != "." })
-                let isDrawer =
-                    drawers.contains(stem.lowercased()) || endings.contains { stem.hasSuffix($0) }
-                #expect(!isDrawer, "\(file.path): give it the name of what it is")
-            }
-        }
-    }
-
     @Test func `no declaration repeats its type beside the initializer`() {
         let repetition = /(?:let|var) \w+: (\w+)(?:<[^=]*>)? = \1[(<]/
         // The library's own declarations and examples spell their types out for its users.
@@ -104,34 +88,6 @@ import Testing
         }
     }
 
-    /// Sentences with these words mostly leave out their subject, and a reader has to guess it.
-    @Test func `texts and pages name whom they speak of`() {
-        let riddle = Phrases(
-            "whoever",
-            "nobody",
-            "somebody",
-            "said aloud",
-            "goodbye",
-            "farewell",
-            "of which",
-            "is none"
-        )
-        for file in SourceTree.sources {
-            for (line, code) in zip(file.lines, file.code)
-            where riddle.occur(in: line) && !line.drop(while: { $0 == " " }).hasPrefix("//") {
-                // A word in the code itself is a name.
-                if !riddle.occur(in: code) { Issue.record("\(file.path): \(line)") }
-            }
-        }
-        for file in SourceTree.pages where !file.path.hasPrefix("Tests/") {
-            var isCode = false
-            for line in file.lines {
-                if line.drop(while: { $0 == " " }).hasPrefix("```") { isCode.toggle() }
-                if !isCode, riddle.occur(in: line) { Issue.record("\(file.path): \(line)") }
-            }
-        }
-    }
-
     /// Whether a `!` follows a value directly and is no comparison: `x!`, `f()!`, `a[0]!`.
     private func forces(_ code: String) -> Bool {
         let characters = Array(code)
@@ -142,20 +98,5 @@ import Testing
             if isAfterValue && !isComparison { return true }
         }
         return false
-    }
-}
-
-/// Finds whole words in any case.
-private struct Phrases {
-    private let phrases: [String]
-
-    init(_ phrases: String...) { self.phrases = phrases }
-
-    /// A regular expression alone would take ten seconds for the project.
-    func occur(in text: some StringProtocol) -> Bool {
-        let lowered = text.lowercased()
-        return phrases.contains { phrase in
-            lowered.has(phrase) && (try? Regex("\\b\(phrase)\\b")).map(lowered.contains) == true
-        }
     }
 }

@@ -12,6 +12,7 @@ extension NodeSettings {
         settings.bindAddress = "127.0.0.1"
         settings.bindPort = TestPort.next()
         settings.profile = .local
+        settings.allowsPlaintext = true
         settings.label = TestLabel.bytes
         // The tests of the programs have the default of one.
         settings.trafficThreads = 3

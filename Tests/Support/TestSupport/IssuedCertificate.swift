@@ -27,7 +27,7 @@ package struct IssuedCertificate: Sendable {
     ) throws {
         let folder = try Temporary.folder().path
         func write(_ text: String, _ name: String) throws {
-            try text.write(toFile: "\(folder)/\(name)", atomically: false, encoding: .utf8)
+            try Temporary.write(secret: text, to: "\(folder)/\(name)")
         }
         func read(_ name: String) throws -> String {
             try String(contentsOfFile: "\(folder)/\(name)", encoding: .utf8)

@@ -28,6 +28,12 @@ package enum Temporary {
         return path
     }
 
+    /// Writes a file that only this user may read, as pingd requires of one with a secret.
+    package static func write(secret text: String, to path: String) throws {
+        try Data(text.utf8).write(to: URL(filePath: path))
+        try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: path)
+    }
+
     /// The path of a named pipe, for tests of what is not a regular file.
     package static func pipe() throws -> String {
         let path = path()
@@ -52,15 +58,16 @@ package enum Temporary {
     }
 }
 
-/// A file with a text, gone when the test ends.
+/// A file with a text that only this user may read, gone when the test ends.
 package final class TemporaryFile {
     package let path: String = Temporary.path()
 
-    package init(_ text: String) throws {
-        try text.write(toFile: path, atomically: true, encoding: .utf8)
-    }
+    package convenience init(_ text: String) throws { try self.init(Array(text.utf8)) }
 
-    package init(_ bytes: [UInt8]) throws { try Data(bytes).write(to: URL(filePath: path)) }
+    package init(_ bytes: [UInt8]) throws {
+        try Data(bytes).write(to: URL(filePath: path))
+        try setMode(0o600)
+    }
 
     package func setMode(_ mode: Int) throws {
         try FileManager.default.setAttributes([.posixPermissions: mode], ofItemAtPath: path)

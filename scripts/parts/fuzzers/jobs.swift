@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: Determinism TextForms Wire JobQueue
+// modules: Determinism TextForms Wire JSONText GatewayAPI JobQueue
 // properties: JobProperties BrokenProperty
 // longest: 4096
 

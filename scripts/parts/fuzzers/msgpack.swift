@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// modules: Wire
+// modules: TextForms Wire
 // properties: MessagePackProperties BrokenProperty
 
 @_cdecl("LLVMFuzzerTestOneInput")

@@ -372,13 +372,14 @@ def records():
 
 
 def jobs():
-    """A job's row, a call and a reply with that job, a request that adds it, and a token."""
+    """A job's row, a call and a reply with that job, a request that ends it, and a token."""
     number, options = bytes(range(16)), b"\0\x80\x01\x3c\x0a"
     job = number + b"\1q" + options + b"\1a\1\x05\x08\1\1\1\2\2\1a\1b"
     yield job + b"\0\1\1b\2\1\7\0"
-    yield b"\7\1\7\1" + job + b"\1\2hi\1\1a\7"
-    yield b"\7\2\0\2" + job + b"\0\0"
-    yield b"\1q\0\1" + number + options + b"\2hi\2"
+    mark, whole, state = b"\x82\0", job + b"\0\0\0\0\0\0\1", b"\0\0\0"
+    yield mark + b"\7\1\7\1" + whole + b"\0\1\1a\7" + state + b"\0\0"
+    yield mark + b"\7\2\0\1\2" + whole + b"\0\0" + state + b"\0"
+    yield mark + b"\1q\2\1" + number + b"\1\1a"
     yield number.hex().encode() + b".1.61"
 
 

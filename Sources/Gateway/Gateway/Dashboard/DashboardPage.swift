@@ -36,7 +36,8 @@ struct DashboardPage: Sendable {
             EmbeddedFiles.figures_js, EmbeddedFiles.chart_js, EmbeddedFiles.samples_js,
             EmbeddedFiles.members_js, EmbeddedFiles.groups_js, EmbeddedFiles.member_js,
             EmbeddedFiles.stream_js, EmbeddedFiles.map_js, EmbeddedFiles.send_js,
-            EmbeddedFiles.consumers_js, EmbeddedFiles.traffic_js, EmbeddedFiles.sites_js,
+            EmbeddedFiles.consumers_js, EmbeddedFiles.traffic_js, EmbeddedFiles.requests_js,
+            EmbeddedFiles.sites_js,
             EmbeddedFiles.services_js, EmbeddedFiles.jobs_js, EmbeddedFiles.queues_js,
             EmbeddedFiles.trends_js, EmbeddedFiles.page_js,
         ]
@@ -134,7 +135,7 @@ struct DashboardPage: Sendable {
 /// `GET /`: the dashboard.
 struct DashboardRoute: Sendable {
     func add(to router: inout Router) {
-        router.on(.get, "/", for: .read, respond: page)
+        router.on(.get, "/", for: .status, respond: page)
     }
 
     private func page(_ request: Request) -> Response {
@@ -145,7 +146,7 @@ struct DashboardRoute: Sendable {
 /// `GET /openapi.yaml`: the description of this API, from a file that is built in.
 struct DescriptionRoute: Sendable {
     func add(to router: inout Router) {
-        router.on(.get, "/openapi.yaml", for: .read, respond: description)
+        router.on(.get, "/openapi.yaml", for: .status, respond: description)
     }
 
     private func description(_: Request) -> Response {

@@ -51,7 +51,7 @@ const ask = async (path, { timeout = 5000, signal, headers = {}, streamed = fals
   }
 };
 
-/* Routes that this node does not have: an older version, or a proxy that hides them. */
+/* Routes that are missing here: an observer lacks some, and a proxy may hide others. */
 const absent = new Set();
 
 /* Asks a route that the page can do without; `null` if it gives no answer. */

@@ -36,10 +36,18 @@ const run = async () => {
   }
 };
 
+/* The events without a payload, which every user of the node's machine may read. */
+const STATUS_EVENTS = "events?types=member-join,member-update,member-suspect,member-alive,"
+  + "member-dead,member-leave,service-update,gap";
+
 const session = async signal => {
-  const response = await ask("events", { streamed: true, signal, timeout: 10000,
+  const follow = path => ask(path, { streamed: true, signal, timeout: 10000,
     headers: { Accept: "text/event-stream",
       ...(lastEvent === null ? {} : { "Last-Event-ID": lastEvent }) } });
+  const response = await follow("events").catch(error => {
+    if (error?.code !== "not-permitted") throw error;
+    return follow(STATUS_EVENTS);
+  });
   const aborted = new Promise((_, fail) => {
     signal.addEventListener("abort", () => fail(signal.reason));
   });

@@ -11,17 +11,14 @@ const doctor = (() => {
   let outdated = "";
   let isRunning = false;
 
-  /* An older node gives no verdict and tests no link, so its `ok` is no proof. */
-  const verdict = () => result === null ? null
-    : result.verdict === "wrong" || problemsAmong(result.findings).length > 0 ? "wrong"
-    : result.verdict === "well" ? "well" : "unknown";
+  const verdict = () => result?.verdict ?? null;
   const age = () => (Date.now() - arrivedAt) / 1000;
   const isOld = () => isRunning || outdated !== "" || age() >= FRESH;
 
   const title = () => {
     const count = problemsAmong(result.findings).length;
     const [is, are] = isOld() ? ["was", "were"] : ["is", "are"];
-    if (verdict() === "well") return `All ${is} well`;
+    if (verdict() === "well") return isOld() ? "No problems were found" : "No problems found";
     if (verdict() === "unknown") return "Not known";
     return count > 1 ? `${number(count)} things ${are} wrong`
       : `${count === 1 ? "One thing" : "Something"} ${is} wrong`;
@@ -48,24 +45,15 @@ const doctor = (() => {
 
   const outdate = reason => { outdated ||= reason; };
 
-  const request = async () => {
-    const options = { timeout: (TIMEOUT + 15) * 1000 };
-    try {
-      return await ask(`doctor?links=true&timeout=${TIMEOUT}s`, options);
-    } catch (error) {
-      // An older node refuses the parameter `links`.
-      if (error?.status !== 400) throw error;
-      return ask(`doctor?timeout=${TIMEOUT}s`, options);
-    }
-  };
+  const request = () =>
+    ask(`doctor?links=true&timeout=${TIMEOUT}s`, { timeout: (TIMEOUT + 15) * 1000 });
 
   const keep = body => {
     [result, arrivedAt, isRunning] = [body, Date.now(), false];
-    // A fault often changes members during the run. Only "all is well" is out of date by that.
+    // A fault often changes members during the run. Only "no problems" is out of date by that.
     if (verdict() !== "well") outdated = "";
-    paintUnchecked($("doctor-unchecked"), [...body.unchecked ?? [],
-      ...body.verdict === undefined ? ["The links: this node is too old to test them."] : []]);
-    paintUnchecked($("doctor-unseen"), body.unseen ?? []);
+    paintUnchecked($("doctor-unchecked"), body.unchecked);
+    paintUnchecked($("doctor-unseen"), verdict() === "well" ? [] : body.unseen);
     paintUnchecked($("doctor-silent"),
       body.silent.map(each => `${shown(each.member, LIMITS.name)}: ${each.reason}`));
     matrix.show(body.links, body.silent.map(each => each.member));

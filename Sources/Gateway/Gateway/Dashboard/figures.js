@@ -47,8 +47,8 @@ const paintReport = () => {
     report.observes === undefined ? `, incarnation ${report.incarnation}` : ""}`);
   $("api").hidden = token !== null;
   barSending(report.permissions !== undefined && !report.permissions.includes("send")
-    ? `You may ${report.permissions.join(" and ")} here, but not send: `
-      + (token === null ? "this node does not permit it (--http-allow)."
+    ? `You may ${report.permissions.join(" and ") || "look"} here, but not send: `
+      + (token === null ? "this node does not permit it (--http-user, --http-allow)."
         : "use a token with the permission “send”.") : "");
   if ($("counters").closest("details").open) paintCounters();
 };

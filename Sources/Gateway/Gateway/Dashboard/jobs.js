@@ -11,10 +11,8 @@ const jobPanel = (() => {
   const mayOperate = () => report?.permissions?.includes("operate");
   const path = rest => `queues/${encodeURIComponent(queue.name)}/${rest}`;
 
-  const wordsOf = (error, silence) => !(error instanceof Refusal) ? silence
-    : error.code === "not-found" || error.status === 405
-      ? "This node is too old for that. Open the dashboard of a node with pingd 0.6.0 or later."
-      : shown(error.message, 600);
+  const wordsOf = (error, silence) =>
+    error instanceof Refusal ? shown(error.message, 600) : silence;
 
   const unknownWords = ({ notKnown = [] }) => notKnown.length === 0 ? ""
     : ` The jobs at ${someNames(notKnown)} are not known.`;
@@ -137,9 +135,9 @@ const jobPanel = (() => {
       chip.setAttribute("aria-pressed", name === state);
       chip.hidden = name === "damaged" && name !== state && !queue.damaged;
     }
-    const settings = ["lease", "delay", "ttl", "attempts", "backoff", "maxWait"]
+    const settings = ["lease", "delay", "ttl", "attempts", "backoff", "maxWait", "deadLetterQueue"]
       .filter(name => queue.settings?.[name] !== undefined)
-      .map(name => `${name} ${shown(queue.settings[name], 20)}`);
+      .map(name => `${name} ${shown(queue.settings[name], 64)}`);
     put($("jobs-settings"), settings.length > 0 ? `Settings: ${settings.join(", ")}.`
       : queue.limitBytes === undefined ? "The settings are not known." : "No settings.");
     // Buttons that stay keep the focus.

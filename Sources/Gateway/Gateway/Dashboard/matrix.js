@@ -129,7 +129,7 @@ const matrix = (() => {
     moveTo(next);
   });
 
-  /* Shows the links of a run; `all` is undefined from an older node. Silent members get a row and
+  /* Shows the links of a run; `all` is undefined from an observer. Silent members get a row and
      a column even if no link of theirs was tested. */
   const show = (all, silent) => {
     $("links").hidden = all === undefined;

@@ -82,7 +82,9 @@ form.addEventListener("submit", async event => {
   try {
     const { body: result } = await ask("send", { method: "POST", body, timeout: 20000,
       headers: { "Content-Type": "application/json" } });
-    accept(`Sent to ${number(result.sent)} of ${plural(result.sent + result.failed, "member")}.`,
+    const reached = result.results.filter(each => toneOfCopy(each) === "alive").length;
+    const rest = result.pending > 0 ? ` ${number(result.pending)} did not confirm in time.` : "";
+    accept(`Sent to ${number(reached)} of ${plural(result.results.length, "member")}.${rest}`,
       result.results);
     sent(body, result.results);
   } catch (error) {
@@ -110,12 +112,14 @@ const refuse = (words, results = []) => {
   if (results.length > 0) nodes.push(table(results));
   $("result").replaceChildren(...nodes);
 };
+// A member that can confirm a message, and has not done so, may never get it.
+const toneOfCopy = ({ status, confirmable }) => status === "failed" ? "dead"
+  : status === "delivered" || status === "sent" && !confirmable ? "alive" : "suspect";
 const table = results => {
   const list = make("ul", { tabindex: "0", "aria-label": "Result for each member" });
   for (const result of results.slice(0, LIMITS.results)) {
     list.append(make("li", {}, make("strong", {}, named(result.to)),
-      make("span", { class: `kind ${result.status === "sent" ? "alive" : "dead"}` },
-        shown(result.status, 20)),
+      make("span", { class: `kind ${toneOfCopy(result)}` }, shown(result.status, 20)),
       make("span", { class: "muted" }, result.error === undefined
         ? `${plural(result.bytes, "byte")} by ${shown(result.via, 12)} in ${
           milliseconds(result.ms)}`
@@ -133,6 +137,6 @@ const sent = (body, results) => {
   const to = results.length === 1 ? shown(results[0].to, 40) : plural(results.length, "member");
   log({ topic: "sent", kind: "sent", at: Date.now() + skew, words: `to ${to}`, text });
   for (const result of results.slice(0, 30)) {
-    if (result.status === "sent") radar.pulse(result.to, "accent", true);
+    if (toneOfCopy(result) === "alive") radar.pulse(result.to, "accent", true);
   }
 };

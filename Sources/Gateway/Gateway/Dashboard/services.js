@@ -37,8 +37,7 @@ const services = (() => {
         make("p", {}, `${number(healthy)} of ${number(instances.length)} healthy`,
           notKnown ? "; others are not known" : ""),
         traffic?.rowOf(name) ? figuresOf(traffic.rowOf(name)) : ""),
-      instanceList(service, traffic),
-      traffic?.failureList(`service ${name}`, failure => failure.service === name) ?? "");
+      instanceList(service, traffic));
   };
 
   const urgency = ({ name, healthy, instances }) => healthy === 0 ? 3
@@ -47,9 +46,8 @@ const services = (() => {
 
   const stateOf = service => {
     if (service.healthy === 0) return service.notKnown ? ["left", "not known"] : ["dead", "down"];
-    if (hangs(service.name)) return ["dead", "hanging"];
-    return urgency(service) === 2 || service.instances.some(each => each.health !== "healthy"
-      && Object.hasOwn(HEALTH_TONES, each.health)) ? ["suspect", "degraded"] : ["alive", "up"];
+    return stateOfRequests(service.name) ?? (service.instances.some(each => each.health !== "healthy"
+      && Object.hasOwn(HEALTH_TONES, each.health)) ? ["suspect", "degraded"] : ["alive", "up"]);
   };
 
   /* A service without any instance is in no list, but a finding names it. */
@@ -65,7 +63,7 @@ const services = (() => {
     const { services: known = [], notKnown = [] } = body ?? {};
     const list = [...known, ...body === null ? [] : emptied(known)];
     const text = JSON.stringify([body === null, list, notKnown.length, traffic,
-      findings().map(finding => finding.code), status?.promises?.map(row => row.state)]);
+      findings().map(({ code, severity, subject }) => [code, severity, subject]), status?.promises?.map(row => row.state)]);
     if (text === painted) return;
     painted = text;
     if (body !== null) $("services").hidden = list.length + notKnown.length === 0;
@@ -84,6 +82,7 @@ const services = (() => {
     const focused = document.activeElement;
     $("service-list").replaceChildren(...downFirst.slice(0, LIMITS.services).map(serviceItem));
     sites.show(known, notKnown.length === 0, body === null ? null : traffic);
+    $("requests").hidden = $("services").hidden && $("sites").hidden || absent.has("traffic");
     if (focused !== document.activeElement) focused?.focus({ preventScroll: true });
     overview.set("services", $("services").hidden ? null
       : { label: "Services", states: list.length > 0 ? list.map(stateOf) : undefined });
@@ -103,6 +102,7 @@ const services = (() => {
     if (request < summed) return;
     [summed, traffic, painted] = [request, sum && readTraffic(sum), null];
     if (request === taken) show(body);
+    await requests.load(signal);
   };
 
   return { load };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The published sites, each with its instances and its latest failed requests.
+// The published sites, each with its instances.
 
 const sites = (() => {
   /* Elements that stay are kept, so that they stay open. */
@@ -7,9 +7,6 @@ const sites = (() => {
 
   const certificateError = host => findings().some(finding => finding.severity === "error"
     && finding.code.startsWith("certificate-") && finding.subject === host);
-
-  const isUnserved = site => findings()
-    .some(({ code, subject }) => code === "visitors-unserved" && subject === site);
 
   /* What the verdict says of a site's gateways; the figures know only those that answer. */
   const lacksGateway = (host, gateways) => (status?.promises ?? []).some(row =>
@@ -24,10 +21,8 @@ const sites = (() => {
       return (service ? service.notKnown : !isComplete) ? ["left", "not known"] : ["dead", "down"];
     }
     if (certificateError(site.split("/")[0])) return ["dead", "no certificate"];
-    if (hangs(figures.service)) return ["dead", "hanging"];
-    if (figures.errors > figures.requests / 2 || isUnserved(site)) return ["dead", "failing"];
-    return isFailing(figures) || lacksGateway(site.split("/")[0], gateways)
-      ? ["suspect", "degraded"] : ["alive", "up"];
+    return stateOfRequests(site, figures.service)
+      ?? (lacksGateway(site.split("/")[0], gateways) ? ["suspect", "degraded"] : ["alive", "up"]);
   };
 
   const siteItem = (key, { site, service, state: [tone, word] }, traffic) => {
@@ -43,8 +38,7 @@ const sites = (() => {
       figuresOf(site.figures.requests > 0 ? site.figures : undefined, isAll));
     item.querySelector("div").replaceChildren(
       service ? instanceList(service, traffic)
-        : make("p", {}, `No member has an instance of the service ${shown(name, 63)}.`),
-      traffic.failureList(`site ${key}`, each => each.site === site.site && each.service === name));
+        : make("p", {}, `No member has an instance of the service ${shown(name, 63)}.`));
     return item;
   };
 

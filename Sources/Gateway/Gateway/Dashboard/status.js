@@ -33,7 +33,7 @@ const overview = (() => {
 
 const countMissing = () => [...members.values()].filter(isMissing).length;
 
-/* What is wrong according to the node. An older node tells nothing but the states of members. */
+/* What is wrong according to the node. Without `/status`, only the states of members tell. */
 const findings = () => {
   if (status !== null) return status.findings;
   return [...members.values()].filter(isMissing).map(member => ({
@@ -52,8 +52,8 @@ const firstRecovering = () => root.dataset.link === "lost" ? undefined
   : (status?.promises ?? []).find(promise => promise.state === "recovering");
 const isRecovering = () => firstRecovering() !== undefined;
 
-/* The tone and the title of the banner. "All is well" needs the word of a node that still answers,
-   and no word of the doctor against it. */
+/* The tone and the title of the banner. "No problems found" needs the word of a node that still
+   answers, and no word of the doctor against it. */
 const headline = (wrong, missing) => {
   if (wrong.length > 0) {
     return [toneOf(wrong),
@@ -69,7 +69,7 @@ const headline = (wrong, missing) => {
   }
   if (doubts().length > 0) return ["unknown", "Not known"];
   if (status === null) return ["ok", "No member is missing"];
-  return status.ok && (status.verdict ?? "well") === "well" ? ["ok", "All is well"]
+  return status.ok && (status.verdict ?? "well") === "well" ? ["ok", "No problems found"]
     : ["unknown", "Not known"];
 };
 
@@ -87,7 +87,7 @@ const paintStatus = () => {
   paintFindings(all);
   put($("unchecked").querySelector("strong"), isRecovering() ? "Not well yet" : "Not checked");
   paintUnchecked($("unchecked"), doubts());
-  paintUnchecked($("unseen"), status?.unseen ?? []);
+  paintUnchecked($("unseen"), tone === "ok" ? [] : status?.unseen ?? []);
 };
 
 const statusNote = counts => {
@@ -107,8 +107,7 @@ const statusNote = counts => {
     parts.push(`${number(counts.alive)} of ${number(here)} members are alive, ${
       others.join(", ")}.`);
   }
-  const { older = [], missing = [] } = status?.reports ?? {};
-  if (older.length > 0) parts.push(`An earlier pingd runs at ${someNames(older)}.`);
+  const missing = status?.reports?.missing ?? [];
   if (missing.length > 0) parts.push(`The findings of ${someNames(missing)} are old or missing.`);
   if (report !== null) {
     parts.push(report.leaving ? "This node is leaving the cluster."

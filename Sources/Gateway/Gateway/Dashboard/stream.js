@@ -84,7 +84,7 @@ const pastUserEvents = async signal => {
       if (past.length > LIMITS.pastEvents) past.shift();
       if (BigInt(id) >= last) stop();
     });
-  } catch { /* The stream was stopped, or an older node has no user events. */ }
+  } catch { /* The stream was stopped, or has broken off. */ }
   clearTimeout(timer);
   stop();
   return past;

@@ -59,9 +59,7 @@ const backlogs = (() => {
       make("small", {}, isServed ? "waiting" : "not known"));
     put(note, first === undefined ? "no holder" : `chart from its holder ${shown(first, 40)}`);
     chart.show(binned(holder?.points.get(name) ?? []), frame.step, frame.name,
-      holder === undefined ? "The holder’s samples are not known."
-        : holder.isOlder ? "An earlier pingd runs at the holder."
-        : "No measurements in this time.");
+      holder === undefined ? "The holder’s samples are not known." : "No measurements in this time.");
   };
 
   /* `next` has the bins of all charts. Tiles that stay are kept, so that the focus stays too. */
@@ -99,7 +97,7 @@ const backlogs = (() => {
         .filter(([time, count]) => count !== null && time > last + 1000);
       return [queue, [...known, ...fresh].slice(-LIMITS.samples)];
     });
-    holders.set(name, { at, points: new Map(points), isOlder: body.backlogs === undefined });
+    holders.set(name, { at, points: new Map(points) });
   };
 
   const load = async signal => {

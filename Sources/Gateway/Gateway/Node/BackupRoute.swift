@@ -6,9 +6,10 @@ import HTTPServer
 import Journal
 import Synchronization
 
-/// `GET /backup`: a copy of the journal's database, made while the node runs.
+/// `POST /backup`: a copy of the journal's database, made while the node runs.
 ///
-/// The client stores the copy, so that no request makes the node write to a path.
+/// The client stores the copy, so that no request makes the node write to a path. It is a POST,
+/// because an application that fetches URLs for its visitors would hand them the result of a GET.
 struct BackupRoute: Sendable {
     private static let fields: HeaderFields = [
         "Content-Type": "application/vnd.sqlite3", "Cache-Control": "no-store",
@@ -18,7 +19,7 @@ struct BackupRoute: Sendable {
     let journal: JournalStore?
 
     func add(to router: inout Router) {
-        router.onStreamed("/backup", only: .get, for: .operate) { request, client in
+        router.onStreamed("/backup", only: .post, for: .operate) { request, client in
             do throws(Problem) {
                 return try begin(request, client)
             } catch {
@@ -33,10 +34,6 @@ struct BackupRoute: Sendable {
     ) throws(Problem) -> StreamedReply {
         try request.query.allow()
         guard let journal else { throw .noJournal }
-        guard request.method != .head else {
-            // Without a copy its length is unknown, and so must not be sent (RFC 9110 §8.6).
-            return .attach(timeout: .seconds(5), BodilessResponse(Head(.ok, fields: Self.fields)))
-        }
         let backup: JournalBackup?
         do throws(JournalError) {
             backup = try journal.backUp()
@@ -48,16 +45,6 @@ struct BackupRoute: Sendable {
         download.start(with: Self.fields)
         return .attach(timeout: journal.limits.backupTime, download)
     }
-}
-
-/// Answers HEAD with a head that states no length.
-private final class BodilessResponse: ClientListener {
-    private let head: Head
-
-    init(_ head: Head) { self.head = head }
-
-    func begin(with client: any Client) { _ = client.begin(head) }
-    func clientIsOverdue() {}
 }
 
 /// Sends a backup to a client, one piece after the other.

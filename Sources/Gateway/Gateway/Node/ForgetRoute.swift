@@ -110,7 +110,7 @@ struct ForgetRoute: NodeFeature {
             guard removal != .alive else { return Problem.memberAlive(name).response }
             async let own = cancelMessages(for: name)
             let isPruned = await prune(name, isListed: removal == .removed)
-            // The reply to `pingd.forget` is one word, which earlier releases compare whole.
+            // The reply to `pingd.forget` is one word, which 0.9.0 compares whole.
             let others = await OutboxInquiry(about: name, of: snapshot, access, within: timeout / 3)
                 .waiting.filter { $0.value.cancelled.messages > 0 }
                 .map { CancelledBody($0.value.cancelled, at: $0.key) }

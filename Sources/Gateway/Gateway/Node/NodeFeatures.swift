@@ -3,6 +3,7 @@
 import Counting
 import Findings
 import GatewayCluster
+import GatewayDNS
 import GatewayHealth
 import GatewayJobs
 import GatewayMessages
@@ -29,6 +30,7 @@ final class NodeFeatures: Sendable {
     private let settings: GatewaySettings
     private let admission: AccessControl
     private let hooks: GatewayHooks
+    private let hadCluster: Bool
     private let reloads = ReloadReport()
     private let diagnosis: DiagnosisRoutes
     private let all: [any NodeFeature]
@@ -44,12 +46,17 @@ final class NodeFeatures: Sendable {
         self.settings = settings
         self.access = access
         self.admission = admission
-        hooks = parts.hooks
+        (hooks, hadCluster) = (parts.hooks, parts.history.earlier.hadCluster)
         let journal: JournalStore? = hooks.journal
         let tokens: RefusedTokens = admission.refusedTokens
         metadata = MetadataEditor(access: access, jobTag: parts.jobTag)
         records = RecordDriver(access: access)
-        keys = ClusterKeys(access: access, save: hooks.saveKeys)
+        keys = ClusterKeys(
+            access: access,
+            settings.envelope,
+            save: hooks.saveKeys,
+            file: hooks.keyFile
+        )
         messages = MessageFeature(
             access,
             parts.feed,
@@ -129,7 +136,7 @@ final class NodeFeatures: Sendable {
     func add(to routes: inout Router) {
         for feature in all { feature.add(to: &routes) }
         MetaRoute(editor: metadata).add(to: &routes)
-        JoinRoute(access: access).add(to: &routes)
+        JoinRoute(access: access, keys: keys.editor, hadCluster: hadCluster).add(to: &routes)
         LeaveRoute(
             access: access,
             metadata: metadata,

@@ -24,7 +24,7 @@ struct SelfRoute: NodeFeature {
     let version: String
 
     func add(to router: inout Router) {
-        router.on(.get, "/self", for: .read, handle: show)
+        router.on(.get, "/self", for: .status, handle: show)
     }
 
     private func show(_ request: Request) -> Handling {
@@ -132,7 +132,7 @@ struct HealthRoute: Sendable {
         }
         if access == nil, !readiness.isReady { return "No member of the observed cluster answers." }
         if readiness.isReady { return "The node is still looking for members of its cluster." }
-        return ReleasedWords.notJoined
+        return "The node has not reached another member of the cluster yet."
     }
 
     private static func response(unless reason: String?) -> Response {
@@ -231,93 +231,5 @@ extension StrandedBody {
         jobs = queues?.jobs
         if queues?.jobsAtDrained != 0 { jobsAtDrained = queues?.jobsAtDrained }
         if queues?.settings.isEmpty == false { queueSettings = queues?.settings }
-    }
-}
-
-/// `POST /join`: joins other members by their addresses.
-struct JoinRoute: Sendable {
-    /// Addresses in one request.
-    private static let addressLimit = 100
-
-    let access: NodeAccess
-
-    func add(to router: inout Router) {
-        router.on(.post, "/join", for: .operate, handle: join)
-    }
-
-    private func join(_ request: Request) throws(Problem) -> Handling {
-        try request.query.allow()
-        try request.requireJSON()
-        let (addresses, timeout) = try Self.order(request.body)
-        guard !access.node.readiness.isLeaving else { throw .leaving }
-        return .task(.node(after: timeout)) {
-            Self.response(to: await access.node.join(addresses, timeout: timeout), timeout: timeout)
-        }
-    }
-
-    private static func order(
-        _ body: [UInt8]
-    ) throws(Problem) -> (addresses: [String], timeout: Duration) {
-        var reader = try JSONBodyReader(body)
-        var addresses: [String]?
-        var timeout: Duration?
-        while let name = try reader.nextName(optional: ["timeout"]) {
-            switch name {
-            case "addresses":
-                addresses = try reader.strings(
-                    name,
-                    of: "an address or an array of addresses",
-                    ifEmpty: "give at least one address."
-                )
-            case "timeout": timeout = try Duration.timeout(try reader.string(name))
-            default:
-                throw .unknownField(name, known: ["addresses", "timeout"])
-            }
-        }
-        guard let addresses else {
-            throw .invalidRequest(
-                field: "addresses",
-                reason: "The field addresses is missing; write {\"addresses\":[\"HOST\"]}."
-            )
-        }
-        guard addresses.count <= addressLimit else {
-            throw .invalidRequest(
-                field: "addresses",
-                reason: "There are \(addresses.count) addresses; the limit is \(addressLimit)."
-            )
-        }
-        for address in addresses {
-            guard let flaw = Node.flaw(inJoinAddress: address) else { continue }
-            throw .invalidRequest(
-                field: "addresses",
-                reason: "An address must be HOST or HOST:PORT, but \(PrintableText.escaping(flaw))."
-            )
-        }
-        return (addresses, timeout ?? .seconds(10))
-    }
-
-    private static func response(to outcomes: [JoinOutcome]?, timeout: Duration) -> Response {
-        guard let outcomes else { return Problem.nodeStopped.response }
-        let results = outcomes.map { JoinResultBody($0, timeout: timeout) }
-        let joined = outcomes.count { $0.contacted > 0 }
-        guard joined > 0 else { return Problem.joinFailed(results).response }
-        return Response(
-            json: JoinBody(joined: joined, failed: results.count - joined, results: results)
-        )
-    }
-}
-
-extension JoinResultBody {
-    fileprivate init(_ outcome: JoinOutcome, timeout: Duration) {
-        let isJoined = outcome.contacted > 0
-        let reasons =
-            outcome.failures.isEmpty
-            ? "no response within \(timeout.text)"
-            : outcome.failures.joined(separator: "; ")
-        self.init(
-            address: outcome.address,
-            status: isJoined ? "joined" : "failed",
-            error: isJoined && outcome.failures.isEmpty ? nil : reasons
-        )
     }
 }

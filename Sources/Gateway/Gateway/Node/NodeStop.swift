@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayCluster
+import GatewayDNS
 import GatewayJobs
 import GatewayMessages
 import GatewayRequests

@@ -24,8 +24,7 @@ struct OutboxInquiry: Sendable {
     )
         async
     {
-        let escaped = name.utf8.map { "%" + UInt64($0).hexadecimal(digits: 2) }.joined()
-        let target = Array("/outbox?to=\(escaped)".utf8)
+        let target = Array("/outbox?to=\(PercentEncoding.encode(name))".utf8)
         let others = snapshot.otherLiveMembers
         let replies = await access.callEach(.read, of: others, body: target, within: time)
         for (node, reply) in replies {
@@ -50,7 +49,6 @@ struct OutboxInquiry: Sendable {
             return
         }
         guard messages > 0 else { return }
-        // Nodes up to 0.4.0 lack these fields, and cancel the messages that follow their key too.
         let kept = Amount(messages: number("following") ?? 0, bytes: number("followingBytes") ?? 0)
         let cancelled = Amount.max(.zero, Amount(messages: messages, bytes: bytes) - kept)
         waiting[node] = (cancelled, kept.messages)

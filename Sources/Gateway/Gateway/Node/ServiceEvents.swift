@@ -59,14 +59,23 @@ final class ServiceEvents: Sendable {
         return listed + unsure.prefix(ServiceOffer.limit)
     }
 
-    private func report(_ instances: [ServiceInstance], after former: [ServiceInstance]) {
+    private func report(_ all: [ServiceInstance], after allFormer: [ServiceInstance]) {
+        func isSame(_ one: ServiceInstance, _ other: ServiceInstance) -> Bool {
+            one.health == other.health && one.offer == other.offer
+        }
+        // A change seldom concerns more than one service, so both ends need no search.
+        var (instances, former) = (all[...], allFormer[...])
+        while let one = instances.first, let other = former.first, isSame(one, other) {
+            (instances, former) = (instances.dropFirst(), former.dropFirst())
+        }
+        while let one = instances.last, let other = former.last, isSame(one, other) {
+            (instances, former) = (instances.dropLast(), former.dropLast())
+        }
         var rest: [ServiceOffer.Identity: ServiceInstance] = [:]
         for instance in former { rest[instance.offer.identity] = instance }
         for instance in instances {
             let before: ServiceInstance? = rest.removeValue(forKey: instance.offer.identity)
-            guard before?.health != instance.health || before?.offer != instance.offer else {
-                continue
-            }
+            guard before.map({ isSame($0, instance) }) != true else { continue }
             traffic?.noteChange(from: before, to: instance)
             report(InstanceBody(instance), of: instance.offer.name)
         }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayAPI
+import MemberTraits
+import TextForms
 
 /// Makes the table of promises and the findings; the verdict of every command comes from here.
 ///
@@ -34,7 +36,7 @@ package struct Assessment: Sendable {
         findings = facts.measured
         let members: MemberIndex? = facts.members.known ?? facts.surveyed
         unseen =
-            facts.unseen + (facts.gateways?.unseen ?? []) + facts.missingRecords.unseen
+            (facts.gateways?.unseen ?? []) + facts.missingRecords.unseen
             + (facts.viewpoint == .outside ? members?.unseenWork ?? [] : [])
         let redundancy = RedundancyRules(facts)
         spare = redundancy.spare
@@ -49,6 +51,7 @@ package struct Assessment: Sendable {
             in: facts,
             beside: (sites ?? []) + redundancy.findings + (facts.gateways?.reminders ?? [])
         )
+        findings += facts.unsuccessful.notes(beside: findings)
         if facts.viewpoint == .outside { unchecked += members?.announcedTroubles ?? [] }
         let services: [PromiseCheck] = facts.services.known?.promises(among: members ?? []) ?? []
         let gossiped: [PromiseCheck] =
@@ -216,11 +219,10 @@ private struct PresentCauses {
         }
     }
 
-    /// The failing requests of the node that answers stay, as in earlier releases.
     private func repeatsOutage(_ finding: FindingBody) -> Bool {
         guard !finding.isError, outages.contains(finding.subject) else { return false }
-        return finding.kind == .requestsFailing && finding.reportedAt != nil
-            || finding.kind == .serviceHanging || finding.kind == .serviceDown && finding.isNote
+        return finding.kind == .requestsFailing || finding.kind == .serviceHanging
+            || finding.kind == .serviceDown && finding.isNote
     }
 }
 

@@ -7,7 +7,7 @@ import TextForms
 package struct CertificateFacts: Sendable {
     /// Why two gateways share no certificates.
     package enum SharingFailure: CaseIterable, Sendable {
-        case noKey, otherAuthority, otherSecret, silent
+        case otherAuthority, otherSecret, silent
     }
 
     /// The hosts whose order has failed or is overdue.
@@ -136,11 +136,6 @@ struct CertificateRules {
             guard let first = names.first else { return nil }
             let (reason, advice) =
                 switch failure {
-                case .noKey:
-                    (
-                        "the cluster has no key",
-                        "Restart all nodes with the same --keyring or --key."
-                    )
                 case .otherAuthority:
                     ("the CA differs", "Give all gateways the same public-acme-directory.")
                 case .otherSecret:

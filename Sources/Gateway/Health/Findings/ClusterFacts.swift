@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayAPI
+package import MemberTraits
 
 /// What `status`, `doctor`, `inspect` or the observer has collected, for an `Assessment`.
 package struct ClusterFacts: Sendable {
@@ -31,14 +32,13 @@ package struct ClusterFacts: Sendable {
     package var measured: [FindingBody] = []
     /// What those rules could not judge, a sentence each.
     package var gaps: [String] = []
-    /// What the collector cannot see at all, a sentence each.
-    package var unseen: [String] = []
     /// What the node's earlier self-checks have left without a finding.
     package var openPromises = OpenPromises()
     /// When the facts were collected, in milliseconds since 1970.
     package var time: Int64 = 0
     /// How old the knowledge of members and their services is.
     package var gossipAge: Duration = .zero
+    package var unsuccessful: [UnsuccessfulRequests] = []
     /// How old the knowledge of other nodes' own findings is.
     package var reportAge: Duration = .zero
     let viewpoint: FindingCode.Viewpoint

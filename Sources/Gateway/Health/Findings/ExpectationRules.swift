@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import TextForms
 
 /// What a node expects of one service, and what has become of its own instances of it.
 package struct ServiceExpectation: Sendable {

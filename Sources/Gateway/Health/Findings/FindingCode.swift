@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayAPI
+
 /// The catalogue: every kind of finding of `status`, `doctor`, `inspect` and the observer.
 ///
 /// The raw value is the code; `docs/operate/findings.md` explains each.
@@ -53,6 +55,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case standbyFailing = "standby-failing"
     case fileUnreadable = "file-unreadable"
     case requestsFailing = "requests-failing"
+    case requestsUnsuccessful = "requests-unsuccessful"
     case checkRedirected = "check-redirected"
     case newAddressFailing = "new-address-failing"
     case nameNotResolving = "name-not-resolving"
@@ -68,6 +71,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case queuePaused = "queue-paused"
     case queueFilling = "queue-filling"
     case jobOverdue = "job-overdue"
+    case leaseTooShort = "lease-too-short"
     case jobsFailing = "jobs-failing"
     case jobsDead = "jobs-dead"
     case jobsOnOneDisk = "jobs-on-one-disk"
@@ -105,6 +109,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case messagesFailing = "messages-failing"
     case descriptorsLow = "descriptors-low"
     case connectionsRefused = "connections-refused"
+    case downloadsCut = "downloads-cut"
     case apiFailing = "api-failing"
     case tokenRefused = "token-refused"
     case certificateUntrusted = "certificate-untrusted"
@@ -124,6 +129,7 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case partialView = "partial-view"
     case clockOff = "clock-off"
     case versionsDiffer = "versions-differ"
+    case memberTooOld = "member-too-old"
 
     // MARK: Other programs' states
 
@@ -135,15 +141,6 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case instanceWithoutMember = "instance-without-member"
     case instancesNotActive = "instances-not-active"
     case partitionsUnavailable = "partitions-unavailable"
-}
-
-/// How urgent a finding is, the most urgent first.
-package enum Severity: String, CaseIterable, Sendable {
-    /// An operator has to act now.
-    case error
-    /// An operator has to look into it, but the cluster works.
-    case warning
-    case note
 }
 
 extension FindingCode {
@@ -223,7 +220,7 @@ extension FindingCode {
             .service
         case .queueWithoutWorker, .queueBehind, .queueFilling, .jobsFailing, .jobsDead,
             .jobsOnOneDisk, .holderAway, .holderSick, .jobsDamaged, .noHolder, .queuePaused,
-            .jobOverdue:
+            .jobOverdue, .leaseTooShort:
             .queue
         case .redundancyLost: .redundancy
         default: .nodes
@@ -278,11 +275,11 @@ extension FindingCode {
         case .serviceCrashing, .serviceHanging, .sitesDiffer, .serviceUnguarded: Row(.warning)
         case .checkRedirected, .instanceDrained, .siteInMaintenance, .queuePaused: Row(.note)
         case .newAddressFailing, .nameNotResolving, .fileUnreadable: Row(.warning)
-        case .addressesUnused: Row(.note)
+        case .addressesUnused, .requestsUnsuccessful: Row(.note)
         case .recordRefused: Row(.warning)
         case .queueWithoutWorker, .queueBehind, .queueFilling, .jobsFailing, .jobsDead:
             Row(.warning)
-        case .jobsOnOneDisk, .noHolder, .jobsDamaged, .jobOverdue: Row(.warning)
+        case .jobsOnOneDisk, .noHolder, .jobsDamaged, .jobOverdue, .leaseTooShort: Row(.warning)
         case .holderAway: Row(.warning, causes: [.finding(.holderSick)])
         case .holderSick: Row(.warning)
         case .holderUnannounced: Row(.note)
@@ -305,6 +302,7 @@ extension FindingCode {
         case .messagesWaiting: Row(.warning)
         case .messagesFailing: Row(.warning)
         case .descriptorsLow: Row(.warning)
+        case .downloadsCut: Row(.warning)
         case .connectionsRefused: Row(.warning, causes: [.error(.descriptorsLow)])
         case .certificateExpires, .certificateFailing, .certificateImpossible: Row(.warning)
         case .certificatesUnshared, .certificateFiles, .certificateUntrusted: Row(.warning)
@@ -317,12 +315,13 @@ extension FindingCode {
         case .packetsLost: Row(.warning)
         case .packetsDropped: Row(.warning)
         case .foreignPackets:
-            Row(.warning, causes: [.atAnyMember(.otherKey), .atAnyMember(.otherLabel)])
+            Row(.note, causes: [.atAnyMember(.otherKey), .atAnyMember(.otherLabel)])
         case .split: Row(.error, from: [.outside])
         case .viewsDiffer: Row(.warning, from: [.inside, .outside])
         case .partialView: Row(.warning)
         case .clockOff: Row(.warning)
         case .versionsDiffer: Row(.note)
+        case .memberTooOld: Row(.error)
         case .silencesDiffer: Row(.warning, from: [.outside])
         case .ringsDiffer: Row(.warning, from: [.outside])
         case .instanceLost: Row(.error, from: [.outside])

@@ -19,10 +19,6 @@ enum JoinRules {
             isRefused
             ? "\(node.name) was refused by the cluster that it is to join."
             : "\(node.name) has reached no member of its cluster since its start."
-        let keyring: String? = node.overridingKeyring.map {
-            " The setting key is ignored, because the keyring file \($0) has other keys; to use "
-                + "the setting, delete that file and restart."
-        }
         return [
             FindingBody(
                 .notJoined,
@@ -33,7 +29,7 @@ enum JoinRules {
                     ? "Read the log of that member. To watch the cluster without joining it, "
                         + "use --observe instead of --join."
                     : "Compare --join, --serf, --label and the key with those of a member. The "
-                        + "gossip port must be open for TCP and UDP.\(keyring ?? "")",
+                        + "gossip port must be open for TCP and UDP.",
                 evidence: reasons
             )
         ]

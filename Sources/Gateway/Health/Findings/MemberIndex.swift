@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import MemberTraits
 import Wire
 
 /// The members of an assessment, with those that the rules must look at kept apart.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayAPI
+import MemberTraits
 import TextForms
 
 /// Judges the list of members, and the signs of nodes that it lacks.

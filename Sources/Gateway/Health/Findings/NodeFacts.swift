@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayAPI
+package import MemberTraits
 
 /// What a node knows of its own state; `SelfCheck` collects it.
 package struct NodeFacts: Sendable {
@@ -28,6 +29,8 @@ package struct NodeFacts: Sendable {
         /// Dropped packets, streams and messages, by reason.
         package var drops: [String: UInt64] = [:]
         package var refusedConnections: UInt64 = 0
+        /// Connections that were closed for lack of memory.
+        package var cutConnections: UInt64 = 0
         package var sentCopies: UInt64 = 0
         package var failedCopies: UInt64 = 0
         package var unstoredMessages: UInt64 = 0
@@ -41,8 +44,6 @@ package struct NodeFacts: Sendable {
     package var joinState: JoinState = .settled
     /// Why the last attempt to join failed, as `ADDRESS: REASON` without a full stop.
     package var joinFailures: [String] = []
-    /// The keyring file, if it lacks the key of the settings, which is then ignored.
-    package var overridingKeyring: String?
     /// The Alertmanagers that wait for this node before they notify.
     package var delayedAlertmanagers: Int = 0
     /// Whether the roster is complete.
@@ -90,6 +91,8 @@ package struct NodeFacts: Sendable {
     package var standstills: [(queue: String, time: Duration)] = []
     /// The job of each queue that has run for unusually long.
     package var overdueJobs: [(queue: String, id: String, worker: String?, time: Duration)] = []
+    /// The queues whose workers often acknowledge too late, and how many of the latest times.
+    package var lateAcknowledgements: [(queue: String, late: Int, all: Int)] = []
     package var expectations: [ServiceExpectation] = []
     package var sites = SiteFacts()
     /// What programs keep asking for with a token that the node refuses.
@@ -104,23 +107,7 @@ package struct NodeFacts: Sendable {
     package var unchecked: [String] { NodeRules.uncheckedWork(self) }
 }
 
-/// Requests for one purpose that a node keeps refusing because of their token.
-package struct RefusedToken: Equatable, Sendable {
-    /// The start of their path, like `/queues/orders`.
-    package let path: String
-    /// The queue or the service that the path names.
-    package let subject: String?
-    package let count: Int
-    /// Whether the node knows the token, which only lacks the permission.
-    package let isKnown: Bool
-
-    package init(path: String, subject: String?, count: Int, isKnown: Bool) {
-        self.path = path
-        self.subject = subject
-        self.count = count
-        self.isKnown = isKnown
-    }
-
+extension RefusedToken {
     func finding(at node: String) -> FindingBody {
         FindingBody(
             .tokenRefused,
@@ -169,7 +156,7 @@ package struct StorageFacts: Sendable {
     )
     /// `isFilling`: the messages take more than half of the member's share of the outbox.
     package typealias Recipient = (
-        name: String, messages: Int, isFilling: Bool, age: Duration, timeLeft: Duration,
+        name: String, messages: Int, isFilling: Bool, age: Duration, timeLeft: Duration?,
         reason: OutboxReason
     )
 
@@ -181,6 +168,8 @@ package struct StorageFacts: Sendable {
     package var isComplete: Bool = true
     /// The messages of the inbox that wait for a reader.
     package var backlog: Int = 0
+    /// Whether one of them is durable.
+    package var hasDurableBacklog: Bool = true
     package var isFull: Bool = false
     /// Whether the backlog takes more than four fifths of the inbox.
     package var isNearlyFull: Bool = false

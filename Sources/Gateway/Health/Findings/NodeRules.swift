@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import MemberTraits
 import TextForms
 
 /// Finds what is full, failing or slow at one node.
@@ -13,13 +14,13 @@ enum NodeRules {
     static func findings(_ node: NodeFacts) -> [FindingBody] {
         [
             JoinRules.findings(node), address(node), ownState(node), packets(node),
-            descriptors(node),
+            descriptors(node), memory(node),
             certificate(node), messages(node), notificationOrder(node), reload(node),
             restart(node), accessLog(node), buffer(node), refusedGateways(node),
             node.apiFailures.map { [$0.finding(at: node.name)] } ?? [],
             node.refusedTokens.map { $0.finding(at: node.name) },
             QueueRules.unannounced(node), QueueRules.ofDisk(node), QueueRules.overdueJobs(node),
-            CertificateRules(node).all,
+            QueueRules.shortLeases(node), CertificateRules(node).all,
             node.storage.map { StorageRules($0, node).all } ?? [], TrafficRules(node: node).own,
         ].flatMap { $0 }
     }
@@ -44,7 +45,7 @@ enum NodeRules {
     /// The part of that which matters at other members too.
     static func uncheckedWork(_ node: NodeFacts) -> [String] {
         var gaps = CertificateRules(node).unchecked + ExpectationRules(node: node).unchecked
-        gaps += TrafficRules(node: node).unchecked + QueueRules.standstills(node)
+        gaps += QueueRules.standstills(node)
         if !node.knowsMembers { gaps.append("\(node.name) does not know all members yet.") }
         if let age = node.age {
             gaps.append(
@@ -239,15 +240,16 @@ enum NodeRules {
         counts.drops.filter { isForeign($0.key) }.values.reduce(0, +)
     }
 
+    /// A note: the sender is kept out, and a stranger must not decide the verdict.
     private static func foreignPackets(_ count: UInt64, _ node: NodeFacts) -> FindingBody {
         let isOver: Bool = node.latest.map(unreadable) == 0
         return FindingBody(
             .foreignPackets,
-            as: isOver ? .note : .warning,
             of: node.name,
             "\(node.name) \(isOver ? "got" : "gets") packets with another key or label"
                 + (isOver ? ", but not in the last 2 min." : "."),
-            advice: "Search its log for \"differs from ours\", which names the sender's address.",
+            advice: "Search its log for \"differs from ours\", which names the sender's address. "
+                + "To add that host, use pingctl invite.",
             evidence: ["It could not read \(count) packets and streams \(recently(node))."]
         )
     }
@@ -326,6 +328,22 @@ enum NodeRules {
             )
         }
         return findings
+    }
+
+    private static func memory(_ node: NodeFacts) -> [FindingBody] {
+        let cut: UInt64 = node.counts.cutConnections
+        guard cut > 0 else { return [] }
+        return [
+            FindingBody(
+                .downloadsCut,
+                as: node.latest?.cutConnections == 0 ? .note : nil,
+                of: node.name,
+                "\(node.name) cut off slow downloads on \(cut) of its connections "
+                    + "\(recently(node)), for lack of memory.",
+                advice: "Give it more memory, or serve large files from a folder at the gateway "
+                    + "itself, which takes the least."
+            )
+        ]
     }
 
     private static func messages(_ node: NodeFacts) -> [FindingBody] {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import TextForms
 
 /// Judges dskit's partition rings: writes need an active partition, and reads a healthy owner.
 ///

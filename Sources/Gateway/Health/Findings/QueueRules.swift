@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import MemberTraits
+import TextForms
 
 /// Finds the queues whose jobs are not getting done, or are not safe.
 struct QueueRules {
@@ -73,6 +75,21 @@ struct QueueRules {
                     + "consume --kill-after does. If jobs take that long, allow it: pingctl queues "
                     + "settings \(queue) --max-wait DURATION.",
                 evidence: ["The job is \(id)\(worker.map { ", at the worker \($0)" } ?? "")."]
+            )
+        }
+    }
+
+    static func shortLeases(_ node: NodeFacts) -> [FindingBody] {
+        firstFindings(of: node.lateAcknowledgements) { queue, late, all in
+            FindingBody(
+                .leaseTooShort,
+                about: queue,
+                "Jobs of the queue \(queue) often outlast their lease, so they may run twice.",
+                advice: "Have the workers extend their leases, or set a longer one: pingctl queues "
+                    + "settings \(queue) --lease DURATION.",
+                evidence: [
+                    "At \(node.name), \(late) of the latest \(all) acknowledgements came too late."
+                ]
             )
         }
     }
@@ -156,18 +173,9 @@ struct QueueRules {
                     + "failed three times or more.",
                 advice:
                     "Mend the cause; the jobs are tried again until they become dead letters. To "
-                    + "see their errors: pingctl queues jobs \(queue.name).",
-                evidence: Self.error(of: queue)
+                    + "see their errors: pingctl queues jobs \(queue.name)."
             )
         }
-    }
-
-    /// The beginning and the end of the latest error, on one line.
-    private static func error(of queue: QueueBody) -> [String] {
-        guard let error = queue.lastError else { return [] }
-        let line: String = error.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        let shown: String = line.count > 200 ? "\(line.prefix(50)) … \(line.suffix(140))" : line
-        return ["The latest error: \(shown)"]
     }
 
     private var damaged: [FindingBody] {
@@ -193,8 +201,7 @@ struct QueueRules {
                     + ": jobs that have been given up.",
                 advice: "See pingctl queues dead \(queue.name). Give them back with pingctl queues "
                     + "retry \(queue.name) --all, or delete them with pingctl queues discard "
-                    + "\(queue.name) --all.",
-                evidence: Self.error(of: queue)
+                    + "\(queue.name) --all."
             )
         }
     }

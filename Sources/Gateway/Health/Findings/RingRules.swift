@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import TextForms
 
 /// Judges the instances of dskit's rings by state and heartbeat
 /// (docs/internals/other-transports.md §2.3).
@@ -119,14 +120,7 @@ extension RingFacts.Instance {
     fileprivate var mayRun: Bool { livingMember != nil || member == .unknown }
 
     fileprivate var staleness: String {
-        let seconds: Int64 = heartbeat.age
-        let age: String =
-            switch seconds {
-            case ..<120: "\(seconds) s"
-            case ..<7_200: "\(seconds / 60) min"
-            case ..<172_800: "\(seconds / 3_600) h"
-            default: "\(seconds / 86_400) days"
-            }
+        let age = roughly(.seconds(heartbeat.age))
         return "\(id) is \(state) in the ring \(ring), but its last heartbeat is \(age) old"
     }
 

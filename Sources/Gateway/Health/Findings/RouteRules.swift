@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import TextForms
 
 /// The members that a node's lanes do not reach directly.
 package struct RouteFacts: Sendable {

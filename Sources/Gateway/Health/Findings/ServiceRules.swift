@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayAPI
+import TextForms
 
 /// A service, as its members announce it.
 package struct ServiceFacts: Sendable {
@@ -237,6 +238,14 @@ struct ServiceRules: Sendable {
         let isKnown: Bool = !healths.contains(.unknown) && !service.mayHaveMore
         let unchecked: [String] = service.instances
             .filter { $0.health == .failing && starved.contains($0.member) }.map(\.member)
+        let remedy: String =
+            if healths.contains(.failing) {
+                "Check that the application runs, listens at its address, and passes its check."
+            } else if service.instances.contains(where: \.isStarting) {
+                "Wait for the application; if it stays starting, read its log."
+            } else {
+                healths.contains(.paused) ? "Resume or start an instance." : "Start an instance."
+            }
         return FindingBody(
             .serviceDown,
             as: healths == [.left] ? .note : isIntended || !isKnown ? .warning : .error,
@@ -245,7 +254,7 @@ struct ServiceRules: Sendable {
                 ? "The service \(name) has no healthy instance."
                 : "No instance of the service \(name) is known to be healthy.",
             advice: unchecked.isEmpty
-                ? "Start, repair or resume an instance. To list them: pingctl services \(name)."
+                ? "\(remedy) To list the instances: pingctl services \(name)."
                 : "Free file descriptors at \(Set(unchecked).sorted().inWords); a check needs one.",
             evidence: evidence(of: service.instances, in: service)
         )

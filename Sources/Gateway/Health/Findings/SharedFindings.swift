@@ -14,11 +14,10 @@ package struct SharedFindings: Equatable, Sendable {
     /// Errors and warnings, the most severe first.
     package var findings: [FindingBody] = []
     package var unchecked: [String] = []
-    /// The member's incarnation, which grows with each change of its tags; `nil` from 0.5.0.
+    /// The member's incarnation, which grows with each change of its tags.
     package var incarnation: UInt32?
-
-    /// False from 0.6.0, which forgets a lost instance when another one tries to start.
-    package var keepsLosses: Bool = false
+    /// The member's version of pingd; `nil` from 0.9.0.
+    package var version: String?
 
     package init() {}
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import TextForms
 
 /// What is wrong with a gateway's rules, and how its sites differ from those of other gateways.
 package struct SiteFacts: Sendable {
@@ -29,7 +30,7 @@ package struct SiteFacts: Sendable {
     /// A rule that does not do what it says.
     package struct Flaw: Sendable {
         package enum Kind: Sendable {
-            /// Strangers get past a guard.
+            /// A guard covers nothing, or the gateway has closed a way around it.
             case openGuard
             /// A login server admits no visitor.
             case lockout
@@ -67,21 +68,11 @@ package struct SiteFacts: Sendable {
     package var unguarded: [String] = []
     /// The gateways that have not told their sites.
     package var silent: [String] = []
-    /// The members of releases without stickiness, if this gateway has sticky sites.
-    package var earlierMembers: [String] = []
 
     package init() {}
 
     var unchecked: [String] {
-        var gaps: [String] = []
-        if !silent.isEmpty { gaps.append("The sites of \(silent.inWords) could not be compared.") }
-        if !earlierMembers.isEmpty {
-            gaps.append(
-                "Sticky visitors may change their instance: \(earlierMembers.inWords) may publish "
-                    + "the same sites with a release before 0.5.0, which has no --service-sticky."
-            )
-        }
-        return gaps
+        silent.isEmpty ? [] : ["The sites of \(silent.inWords) could not be compared."]
     }
 
     func findings(at name: String) -> [FindingBody] {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import TextForms
 
 /// Finds what is lost, full or stuck in the journal of one node: its inbox, consumers and outbox.
 struct StorageRules {
@@ -95,8 +96,8 @@ struct StorageRules {
                 FindingBody(
                     .messagesLost,
                     of: node.name,
-                    "\(node.name) has deleted \(Self.text(loss.messages, "durable message")) "
-                        + "that no reader had fetched.",
+                    "\(node.name) has deleted \(Self.text(loss.messages)) that no reader had "
+                        + "fetched.",
                     advice: "Start their reader, or send them only to members that have one."
                 )
             )
@@ -158,8 +159,10 @@ struct StorageRules {
         }
     }
 
+    /// Only a durable message says that a reader is expected; others matter once room gets short.
     private var unread: [FindingBody] {
-        stored.unread.compactMap { topic in
+        guard stored.hasDurableBacklog || isFilling else { return [] }
+        return stored.unread.compactMap { topic in
             let holdsMuch = isFilling && topic.messages > stored.backlog / 2
             let hasConsumer = stored.consumers.contains {
                 $0.topics.isEmpty || topic.name.map($0.topics.contains) == true
@@ -172,12 +175,11 @@ struct StorageRules {
                 .messagesUnread,
                 of: node.name,
                 about: topic.name,
-                "\(node.name) keeps \(Self.text(topic.messages, "durable message"))\(subject) for "
-                    + "a reader.",
+                "\(node.name) keeps \(Self.text(topic.messages))\(subject) for a reader.",
                 advice: "Start their reader, or send them only to members that have one. "
                     + (stored.discardsAbandoned
                         ? rule(after: topic.idle)
-                        : "They hold up senders once they fill the inbox.")
+                        : "A full inbox holds up durable messages, and deletes the oldest others.")
                     + discarding(topic.name),
                 evidence: ["No reader has fetched one for \(roughly(topic.idle))."]
             )
@@ -236,7 +238,8 @@ struct StorageRules {
         let findings: [FindingBody] = largest.compactMap { recipient in
             let isFilling: Bool = recipient.isFilling
             let reason: OutboxReason = recipient.reason
-            let isStranded = reason == .memberAway && recipient.age >= Self.restartTime
+            let isStranded: Bool =
+                [.memberAway, .unread].contains(reason) && recipient.age >= Self.restartTime
             guard isFilling || isStranded || reason == .inboxFull || reason == .notConfirmed else {
                 return nil
             }
@@ -249,7 +252,8 @@ struct StorageRules {
                 advice: advice(reason, for: recipient.name),
                 evidence: (isFilling
                     ? ["They fill more than half of that member's share of the outbox."] : [])
-                    + ["The oldest expires in \(roughly(recipient.timeLeft))."]
+                    + ["The oldest has waited for \(roughly(recipient.age))."]
+                    + (recipient.timeLeft.map { ["It expires in \(roughly($0))."] } ?? [])
             )
         }
         return firstFindings(of: findings, limit: Self.shownRecipients) { $0 }
@@ -261,6 +265,7 @@ struct StorageRules {
             "Bring the member back, or cancel them on \(node.name) with pingctl outbox cancel "
                 + "\(ShellWord.quoted(member)). Those that follow their key need only another "
                 + "candidate."
+        case .unread: "Start their reader on \(member), or give that node a data-dir."
         case .sending: "Send less. See on \(node.name) whether they get fewer: pingctl outbox."
         case .inboxFull, .notConfirmed:
             "Ask that member why: pingctl status --local \(ShellWord.option("--node", member))."

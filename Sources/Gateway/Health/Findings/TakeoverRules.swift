@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import TextForms
 
 /// A start with a journal that another member has written, or that is a copy of an earlier time.
 package struct TakeoverFacts: Sendable {

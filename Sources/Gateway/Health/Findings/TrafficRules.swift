@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import TextForms
 
 /// The failing requests that a node has proxied, and the flapping instances that it has seen.
 package struct TrafficFacts: Sendable {
@@ -16,6 +17,8 @@ package struct TrafficFacts: Sendable {
         package var reasons: [String] = []
         /// Whether a response was malformed or broke off.
         package var hasBadResponse: Bool = false
+        /// Whether all are of one client, which may provoke them.
+        package var isOfOneClient: Bool = false
         /// Milliseconds since 1970.
         let since: Int64
 
@@ -53,10 +56,12 @@ package struct TrafficFacts: Sendable {
     package var unserved: [UnservedVisitors] = []
     /// By the name of the service.
     package var failures: [String: [Failures]] = [:]
+    /// The sites whose visitors get those failures, by the name of the service.
+    package var failingSites: [String: Set<String>] = [:]
     package var flaps: [Flap] = []
     /// Why own standbys fail their checks, by service.
     package var standbys: [String: String] = [:]
-    /// Why the folder or the host name of an own instance fails, by service.
+    /// The address of an own instance whose check fails, and why, by service.
     package var places: [String: String] = [:]
     /// A file of an own folder that is asked for and may not be read, by service.
     package var deniedFiles: [String: String] = [:]
@@ -91,8 +96,6 @@ struct TrafficRules {
         return kinds.flatMap(first)
     }
 
-    var unchecked: [String] { Array(VisitorRules(node).unchecked.prefix(Self.limit)) }
-
     /// The flapping instances of those members that have not reported any themselves.
     func others(beside reported: [FindingBody]) -> [FindingBody] {
         let told = Set<String?>(reported.filter { $0.kind == .instanceFlapping }.map(\.member))
@@ -119,6 +122,15 @@ struct TrafficRules {
             all.contains { !Self.codesOfOutage.isDisjoint(with: $0.presentCodes) }
             || node.expectations.contains { $0.service == service && $0.isMissing }
         let isPast: Bool = all.allSatisfy(\.isPast)
+        let isOfOneClient: Bool = all.allSatisfy(\.isOfOneClient)
+        let isRepaired: Bool = isPast && all.allSatisfy(\.presentCodes.isEmpty)
+        let sites: [String] = node.traffic.failingSites[service]?.sorted() ?? []
+        let isOwn: Bool =
+            !instances.isEmpty && instances.allSatisfy { $0.part(before: "/") == node.name }
+        let requests: String =
+            "Requests" + (isOfOneClient ? " of one address" : "")
+            + (sites.isEmpty ? "" : " for \(sites.inWords)")
+            + (isOwn ? "" : " through \(node.name)")
         let place: String = instances.isEmpty ? "" : " at \(instances.inWords)"
         let tense: String =
             isPast
@@ -126,7 +138,15 @@ struct TrafficRules {
         var seen: Set<String> = []
         let reasons: [String] = all.flatMap(\.reasons).filter { seen.insert($0).inserted }
         let shown: ArraySlice<String> = reasons.prefix(Self.shownReasons)
-        let counts: [String] = all.prefix(Self.shownCounts + Self.shownReasons - shown.count).map {
+        // The sum says nothing new if one instance has had all requests.
+        let parts: [TrafficFacts.Failures] = all.filter { sum in
+            sum.instance != nil
+                || !all.contains {
+                    $0.instance != nil && ($0.failed, $0.requests) == (sum.failed, sum.requests)
+                }
+        }
+        let counts: [String] = parts.prefix(Self.shownCounts + Self.shownReasons - shown.count).map
+        {
             let count: String =
                 $0.failed == 0
                 ? "the last one failed \(roughly($0.calm)) ago"
@@ -135,12 +155,13 @@ struct TrafficRules {
         }
         return FindingBody(
             .requestsFailing,
-            // `service-down` or `service-missing` is the error then, and should come first.
-            as: isOutage && !isDown && !isPast ? .error : .warning,
+            // While the service is down, `service-down` or `service-missing` is the error.
+            as: isOfOneClient || isRepaired
+                ? .note : isOutage && !isDown && !isPast ? .error : .warning,
             of: node.name,
             about: service,
             since: all.map(\.since).min(),
-            "Requests from \(node.name) to the service \(service) \(tense).",
+            "\(requests) to the service \(service) \(tense).",
             advice: advice(for: all, service),
             evidence: counts + shown
         )
@@ -175,7 +196,7 @@ struct TrafficRules {
         } else if has("unreachable", "call-lost", "member-not-alive", "no-lane") {
             "Check the instance's node and the link to it: pingctl doctor."
         } else {
-            "Read the application's log. To compare the instances: pingctl services \(service)."
+            "Read the application's log. To see which requests fail: pingctl requests --failed."
         }
     }
 

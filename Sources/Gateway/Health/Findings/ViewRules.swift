@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayAPI
+package import GatewayAPI
+import TextForms
 
 /// The lasting differences between the views of several members.
 ///
@@ -32,7 +33,7 @@ package struct ViewFacts: Sendable {
 }
 
 /// Judges where members disagree: about each other, the time, and the version of pingd.
-struct ViewRules: Sendable {
+package struct ViewRules: Sendable {
     /// Smaller differences between clocks are not reported, in milliseconds.
     private static let clockTolerance: Int64 = 2_000
 
@@ -143,8 +144,22 @@ struct ViewRules: Sendable {
         ]
     }
 
-    /// Different versions of pingd work together; this tells that an upgrade is not complete.
+    /// The finding about a member whose release this one cannot work with; `nil` for any other.
+    package static func tooOld(_ member: String, _ version: String) -> FindingBody? {
+        let numbers = version.split(separator: ".").prefix(2).compactMap { Int($0) }
+        guard numbers.count == 2, numbers.lexicographicallyPrecedes([0, 9]) else { return nil }
+        return FindingBody(
+            .memberTooOld,
+            of: member,
+            "\(member) runs pingd \(version), which is too old to work with this release.",
+            advice: "Upgrade \(member) now; until then, its messages, jobs and requests may fail."
+        )
+    }
+
+    /// The last release works with this one; the note tells that an upgrade is not complete.
     private var versions: [FindingBody] {
+        let tooOld = views.nodes.compactMap { Self.tooOld($0.name, $0.version) }
+        guard tooOld.isEmpty else { return tooOld }
         let versions = Dictionary(grouping: views.nodes, by: \.version)
             .sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }
         guard versions.count > 1 else { return [] }

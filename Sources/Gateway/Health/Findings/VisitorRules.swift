@@ -6,10 +6,9 @@ import GatewayAPI
 package struct UnservedVisitors: Sendable {
     /// The most frequent reason.
     package enum Reason: Equatable, Sendable {
-        case status(Int)
+        case badRequest
         case loop
         case gaveUp
-        case waiting
         case certificate
         case proxyHeader
     }
@@ -25,6 +24,8 @@ package struct UnservedVisitors: Sendable {
     /// The latest client addresses, and those of them that were not served.
     package var visitors: Int = 0
     package var unserved: Int = 0
+    /// True if they are all of one address, which may be at fault itself.
+    package var isOfOneClient: Bool = false
     /// True if no request was served after `since`.
     package var isTotal: Bool = false
 
@@ -48,7 +49,8 @@ struct VisitorRules {
         // A service whose requests fail has the same problem at a later time.
         let failing: [String: [TrafficFacts.Failures]] = node.traffic.failures
         all = node.traffic.unserved.filter {
-            ![.gaveUp, .waiting].contains($0.reason) || failing[$0.service ?? ""] == nil
+            $0.reason != .gaveUp
+                || failing[$0.service ?? "", default: []].allSatisfy(\.isOfOneClient)
         }
     }
 
@@ -58,38 +60,34 @@ struct VisitorRules {
             let clients: String = found.site.map { "visitors of \($0)" } ?? "clients"
             return FindingBody(
                 .serviceHanging,
+                as: found.isOfOneClient ? .note : nil,
                 of: name,
                 about: service,
                 since: found.since,
-                "The service \(service) hangs: most \(clients) at \(name) give up waiting.",
-                advice: "Find out what the application waits for, or restart it. To list its "
-                    + "instances: pingctl services \(service).",
+                found.isOfOneClient
+                    ? "One of the \(clients) at \(name) keeps giving up waiting for \(service)."
+                    : "The service \(service) hangs: most \(clients) at \(name) give up waiting.",
+                advice: "Find out what the application waits for, or restart it. To see which "
+                    + "requests wait: pingctl requests --slower 3s.",
                 evidence: evidence(found)
             )
         }
     }
 
-    /// Requests that only wait may be long polls.
-    var unchecked: [String] {
-        let certain = Set<String?>(all.filter { $0.reason == .gaveUp }.map(\.service))
-        let waiting = all.filter { $0.reason == .waiting && !certain.contains($0.service) }
-        return first(ofEach: \.service, waiting).map {
-            "The service \($0.service ?? "") may hang: most requests from \(name) wait for long."
-        }
-    }
-
     var refused: [FindingBody] {
-        first(ofEach: \.site, all.filter { ![.gaveUp, .waiting].contains($0.reason) }).map {
-            found in
+        first(ofEach: \.site, all.filter { $0.reason != .gaveUp }).map { found in
             let (cause, advice): (String, String) = words(found)
+            let isOutage: Bool = found.isTotal && found.requests >= Self.outageRequests
+            let place: String = "\(found.site.map { "of \($0) " } ?? "")at \(name)"
             return FindingBody(
                 .visitorsUnserved,
-                as: found.isTotal && found.requests >= Self.outageRequests ? .error : .warning,
+                as: found.isOfOneClient ? .note : isOutage ? .error : .warning,
                 of: name,
                 about: found.site,
                 since: found.since,
-                "Most visitors \(found.site.map { "of \($0) " } ?? "")at \(name) are not served: "
-                    + "\(cause).",
+                found.isOfOneClient
+                    ? "One visitor \(place) is redirected in a loop."
+                    : "Most visitors \(place) are not served: \(cause).",
                 advice: advice,
                 evidence: evidence(found)
             )
@@ -98,23 +96,17 @@ struct VisitorRules {
 
     private func words(_ found: UnservedVisitors) -> (cause: String, advice: String) {
         let service: String = "the service \(found.service ?? "")"
-        let orRestart = "If the change is meant, restart pingd on \(name)."
         return switch found.reason {
-        case .status(400):
+        case .badRequest:
             (
                 "\(service) answers 400",
                 "Check that the application accepts the site's name, or take its last release back."
             )
-        case .status(let status):
-            (
-                "\(service) answers \(status) for pages that it has served before",
-                "Read the application's log, or take its last release back. \(orRestart)"
-            )
         case .loop:
             (
                 "they are redirected in a loop",
-                "Check that the application believes X-Forwarded-Proto, and that a login page has "
-                    + "auth: off; or take the last release back."
+                "If a CDN or proxy is in front, list it in public-trusted-proxy. Check that the "
+                    + "application trusts X-Forwarded-Proto, and that a login page has auth: off."
             )
         case .certificate:
             (
@@ -128,7 +120,7 @@ struct VisitorRules {
                 "Have the balancer send the header, or remove it from public-proxy-protocol on "
                     + "\(name)."
             )
-        case .gaveUp, .waiting: ("they wait for \(service)", "Find out what it waits for.")
+        case .gaveUp: ("they wait for \(service)", "Find out what it waits for.")
         }
     }
 
@@ -141,6 +133,7 @@ struct VisitorRules {
         -> [UnservedVisitors]
     {
         var seen: Set<String?> = []
-        return some.filter { seen.insert(key($0)).inserted }
+        let ordered = some.filter { !$0.isOfOneClient } + some.filter(\.isOfOneClient)
+        return ordered.filter { seen.insert(key($0)).inserted }
     }
 }

@@ -47,37 +47,3 @@ package func firstFindings<Cause>(
     }
     return findings
 }
-
-/// A number with its noun: `1 silence`, `2 silences`.
-package func counted(_ count: Int, _ one: String, _ many: String) -> String {
-    "\(count) \(count == 1 ? one : many)"
-}
-
-/// The advice for a member that is gone for good; any node can carry it out.
-package func forgetting(_ member: String) -> String {
-    "remove \(member) with pingctl forget \(member.hasPrefix("-") ? "-- " : "")"
-        + ShellWord.quoted(member)
-}
-
-/// A length of time in one unit: `90 s`, `2 min`, `3 h`.
-func roughly(_ time: Duration) -> String {
-    let seconds = time.components.seconds
-    return seconds < 120
-        ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
-}
-
-/// The first names in their alphabetical order: `a, b, c, d, e and 7 more`.
-package func listed(_ names: [String]) -> String {
-    names.sorted().joined(showing: names.count > 6 ? 5 : 6)
-}
-
-extension [String] {
-    /// The first three names, as a sentence has them.
-    package var inWords: String { joined(showing: 3) }
-
-    fileprivate func joined(showing limit: Int) -> String {
-        let parts: [String] = count > limit ? prefix(limit) + ["\(count - limit) more"] : self
-        guard let last = parts.last, parts.count > 1 else { return parts.joined() }
-        return parts.dropLast().joined(separator: ", ") + " and " + last
-    }
-}

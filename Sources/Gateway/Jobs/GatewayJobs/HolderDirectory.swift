@@ -104,16 +104,10 @@ final class HolderDirectory: Sendable {
             let isServing = member.isPresent && tag.holderState != .stopped
             let holderState: QueueMember.HolderState =
                 tag.holderState == .holding ? .holding : .draining
-            let form: JobForm =
-                switch tag.release {
-                case .fifth: .first
-                case .sixth: .second
-                case .later: .third
-                }
             members[member.name] = QueueMember(
                 isServing ? holderState : .away,
                 run: tag.run,
-                form: form
+                form: tag.hasFourthForm ? .fourth : .third
             )
             members[member.name]?.isRetired = isRetired
             members[member.name]?.isEnding = isEnding

@@ -15,7 +15,7 @@ final class HolderReporter: Sendable {
         var damage = RecentDamage()
     }
 
-    let whenTroubled = Mutex<(@Sendable () -> Void)?>(nil)
+    let whenTroubled = Hook<Void>()
     private let tag: OwnJobTag
     private let directory: HolderDirectory
     private let logger: Logger
@@ -48,7 +48,7 @@ final class HolderReporter: Sendable {
             guard refusals.isDue("disk") else { break }
             logger.warning("jobs are refused, because the disk is full")
         }
-        whenTroubled.withLock { $0 }?()
+        whenTroubled(())
     }
 
     private func announce(
@@ -81,5 +81,16 @@ final class HolderReporter: Sendable {
                 $0 == .full || $0 == .fails && !hasJobs ? .draining : .stopped
             }
         }
+    }
+}
+
+extension JobDriver {
+    /// What the node must tell the cluster, or its operator.
+    enum News: Sendable {
+        /// The node has another trouble or run; `error` is why its disk fails.
+        case health(DiskHealth.Trouble?, run: UInt64, hasJobs: Bool, error: JournalError?)
+        case damage(Job.ID, queue: String)
+        /// A job was refused for lack of room.
+        case diskIsFull
     }
 }

@@ -4,6 +4,7 @@ import Determinism
 import GatewayCluster
 import GatewayRequests
 import JobQueue
+import JobStorage
 import Journal
 import Memberlist
 import Reactor
@@ -14,15 +15,6 @@ import Synchronization
 /// Inputs that arrive during a transaction wait, and share the next one. While the disk is sick,
 /// other members may take the jobs over. So the node then begins a new run, as after a restart.
 final class JobDriver: Sendable {
-    /// What the node must tell the cluster, or its operator.
-    enum News: Sendable {
-        /// The node has another trouble or run; `error` is why its disk fails.
-        case health(DiskHealth.Trouble?, run: UInt64, hasJobs: Bool, error: JournalError?)
-        case damage(Job.ID, queue: String)
-        /// A job was refused for lack of room.
-        case diskIsFull
-    }
-
     private typealias Leaser = HolderMailbox.Leaser
 
     private struct Step: Sendable {
@@ -34,8 +26,11 @@ final class JobDriver: Sendable {
         var hasChanges: Bool = false
         var room: Int
         var held: Int
+        var redirected: Set<String> = []
     }
 
+    /// Gets `JobTally.redirected` after each transaction.
+    let whenRedirected = Hook<Set<String>>()
     private let access: NodeAccess
     private let directory: HolderDirectory
     private let store: JobStore
@@ -247,6 +242,7 @@ final class JobDriver: Sendable {
             step.outputs.removeAll { $0.leaser != nil }
         }
         step.held = rows.tally.bytes
+        step.redirected = rows.tally.redirected
         step.hasChanges = rows.hasChanges
         step.workTime = MonotonicClock.now - start
         return step
@@ -278,7 +274,7 @@ final class JobDriver: Sendable {
         }
     }
 
-    private func read<Answer: Sendable>(
+    func read<Answer: Sendable>(
         _ view: HolderDirectory.View,
         _ work:
             @escaping @Sendable (Holder, inout JobRows, Instant) throws(JobRows.Failure) -> Answer
@@ -323,6 +319,7 @@ final class JobDriver: Sendable {
             case .outrun(let higher): changeHealth(above: higher) { _, _, _ in }
             }
         }
+        whenRedirected(step.redirected)
         // The journal counts whole milliseconds.
         if let rest = step.rest, rest > .zero { wake(after: rest + .milliseconds(1)) }
         if trouble != nil { wake(after: QueueBudget.probePause) }

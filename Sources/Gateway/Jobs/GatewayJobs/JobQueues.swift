@@ -28,6 +28,7 @@ package final class JobQueues: NodeFeature {
     /// `nil` if the node stores no jobs, like `driver`.
     private let tag: OwnJobTag?
     private let reporter: HolderReporter?
+    private let mover: DeadLetterMover?
     private let admission: AccessControl
     private let logger: Logger
     /// Whether the node ends for good.
@@ -58,24 +59,30 @@ package final class JobQueues: NodeFeature {
             tag = nil
             reporter = nil
         }
-        client = QueueClient(access, directory, driver)
+        let client = QueueClient(access, directory, driver)
+        self.client = client
+        mover = driver.map { DeadLetterMover($0, client, logger: logger) }
         watch = QueueWatch(client)
     }
 
     /// Sets the function that runs when this node's disk is sick, full or damaged.
     package func whenDiskIsTroubled(_ hook: @escaping @Sendable () -> Void) {
-        reporter?.whenTroubled.withLock { $0 = hook }
+        reporter?.whenTroubled.set(hook)
     }
 
     /// Why this node has given up its queues, like `hangs`; `nil` if it has not.
     package var diskTrouble: String? { reporter?.trouble }
+    /// The queues in which many of the latest acknowledgements came after their leases had ended.
+    package var lateAcknowledgements: [(queue: String, late: Int, all: Int)] {
+        client.lateness.frequent(at: MonotonicClock.now)
+    }
     /// The damaged jobs that this node has found within the last hour.
     package var damagedJobs: Int { reporter?.recentDamage ?? 0 }
 
     package func add(to router: inout Router) {
         JobsRoute(client: client).add(to: &router)
         LeaseRoute(client: client, admission: admission).add(to: &router)
-        QueuesRoute(client: client).add(to: &router)
+        QueuesRoute(client: client, admission: admission).add(to: &router)
         JobViewRoute(client: client, admission: admission).add(to: &router)
         SteeringRoute(client: client, admission: admission).add(to: &router)
         SettingsRoute(client: client).add(to: &router)
@@ -268,6 +275,7 @@ package final class JobQueues: NodeFeature {
         guard let driver, !isRetiring.exchange(true, ordering: .acquiringAndReleasing) else {
             return
         }
+        mover?.stop()
         // Before the node has found its cluster, it has changed nothing.
         guard client.directory.view != nil else { return driver.retire() }
         let end = ContinuousClock.now + Self.flushTimeout

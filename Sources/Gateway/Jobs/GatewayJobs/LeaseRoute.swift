@@ -100,7 +100,10 @@ struct LeaseRoute: Sendable {
 
     private func acknowledge(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
-        let (tokens, expired) = try await change(request) { tokens, _ in .acknowledge(tokens) }
+        // In the order of their jobs, the tokens of one lease finish one row instead of many.
+        let (tokens, expired) = try await change(request) { tokens, _ in
+            .acknowledge(tokens.sorted { $0.job < $1.job })
+        }
         return Response(json: TokensResultBody(done: tokens, expired: expired))
     }
 

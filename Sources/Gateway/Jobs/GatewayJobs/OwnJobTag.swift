@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Findings
 import GatewayCluster
 import GatewayRequests
+import MemberTraits
 import Synchronization
 
 /// Says in this node's tag `pingd.jobs` what the operator wants, unless the node cannot do that.

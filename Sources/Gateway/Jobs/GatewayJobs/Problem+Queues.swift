@@ -13,7 +13,6 @@ extension Problem {
             switch failure {
             case .membersNotKnown: .membersNotKnown
             case .noHolder: .noHolder
-            case .outdated(let member): .holderOutdated([member])
             case .refused(let refusal, let limit, let member):
                 .refusal(refusal, limit: limit, of: queue, at: member)
             case .unavailable(let members, let isSafe): .holderUnavailable(members, isSafe: isSafe)
@@ -25,7 +24,7 @@ extension Problem {
     static let noHolder = Problem(
         .serviceUnavailable,
         "no-holder",
-        "No live member holds queues, so nothing was done; start a node of 0.5.0 or later with "
+        "No live member holds queues, so nothing was done; start a node with "
             + "--data-dir, or resume a drained one.",
         retry: .afterOneSecond
     )

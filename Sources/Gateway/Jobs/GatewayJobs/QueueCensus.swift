@@ -26,8 +26,11 @@ struct QueueCensus: Sendable {
     }
 
     /// The members that may have jobs, and are away, or have missed a round or the end of a job.
+    ///
+    /// A first node knows no such member, and names the addresses at which they may be.
     var notKnown: [String] {
-        unconfirmed.union(answers.missed).union(client.directory.view?.absent ?? []).sorted()
+        unconfirmed.union(answers.missed).union(client.directory.view?.absent ?? [])
+            .union(client.access.roster.soFar.silentAddresses).sorted()
     }
 
     var members: [String] {
@@ -82,8 +85,7 @@ struct QueueCensus: Sendable {
         answers.beginRound()
         await FanOut.ask(Array(round.actions), atMost: Self.callsAtOnce) {
             [client, queue] member, action -> QueueReply? in
-            let request = QueueRequest(action, in: queue, form: view?.form(of: member) ?? .second)
-            guard request.form >= request.leastForm else { return nil }
+            let request = QueueRequest(action, in: queue, form: view?.form(of: member) ?? .third)
             let left: Duration = max(.milliseconds(1), start + timeout - MonotonicClock.now)
             // A call to this node itself works too, and so has the same time limit.
             let body: [UInt8]? = try? await client.access
@@ -152,7 +154,7 @@ struct QueueCensus: Sendable {
         let bodies = queues.values.sorted { $0.name < $1.name }.compactMap {
             counted -> QueueBody? in
             var body = counted
-            // 0.6.0 has stored empty settings.
+            // A journal of format 7 may have empty settings.
             if let values = settings[body.name]?.values, values != QueueSettings() {
                 body.settings = QueueSettingsBody(values)
             }

@@ -32,6 +32,7 @@ package final class QueueClient: Sendable {
     let access: NodeAccess
     let directory: HolderDirectory
     let added = RecentlyUsedQueues()
+    let lateness = LateAcknowledgements()
     private let requester: RequesterDriver
 
     init(_ access: NodeAccess, _ directory: HolderDirectory, _ driver: JobDriver?) {
@@ -53,20 +54,12 @@ package final class QueueClient: Sendable {
 
     func membersChanged() { requester.membersChanged() }
 
-    /// Refuses what a member of an earlier release would lose if it became a holder.
-    func requireUpgrade(to form: JobForm = .second) throws(Problem) {
-        let earlier: [String] = try view().members.earlier(than: form)
-        guard earlier.isEmpty else { throw .holderOutdated(earlier) }
-    }
-
     // MARK: Senders and workers
 
     /// Gives the jobs their ids, and stores all of them or none.
     package func add(_ jobs: consuming [NewJob], to queue: String, key: Key?, minCopies: Int = 1)
         async throws(Problem) -> (ids: [Job.ID], copies: Int, isRepeated: Bool)
     {
-        let form: JobForm = QueueRequest(.add(jobs, minCopies: minCopies), in: queue).leastForm
-        if form > .first { try requireUpgrade(to: form) }
         if let key { jobs.number(Self.ids(of: jobs, in: queue, key: key)[...]) }
         defer { added.note(queue) }
         let result = try await ask(.add(jobs, minCopies: minCopies), in: queue)
@@ -112,6 +105,9 @@ package final class QueueClient: Sendable {
         guard case .changed(let outdated) = try await ask(.change(action), in: queue) else {
             throw .holderUnavailable([])
         }
+        if case .acknowledge = action {
+            lateness.note(isLate: !outdated.isEmpty, in: queue, at: MonotonicClock.now)
+        }
         return outdated
     }
 
@@ -153,8 +149,10 @@ package final class QueueClient: Sendable {
     package func settings(of queue: String, after change: SettingsChange? = nil)
         async throws(Problem) -> (values: QueueSettings?, copies: Int, revision: UInt64?)
     {
-        if change != nil {
-            try requireUpgrade(to: QueueRequest(.settings(change), in: queue).leastForm)
+        // A member of 0.9.0 would drop the target if it became a holder.
+        if change?.values?.deadLetterQueue != nil {
+            let outdated = try view().members.outdated
+            guard outdated.isEmpty else { throw .holderOutdated(outdated) }
         }
         var change: SettingsChange? = change
         for _ in 0..<Self.revisionAttempts {
@@ -202,17 +200,15 @@ package final class QueueClient: Sendable {
     )
         async throws(Problem) -> PurgedJobsBody
     {
-        try requireUpgrade()
         let now: Instant = MonotonicClock.now
         // The cutoff's own millisecond belongs to it.
         let age: Duration = .microseconds(max(0, UnixTime.now.microseconds - (cutoff + 1) * 1_000))
         var census = QueueCensus(of: queue, by: self)
         let purge = try await census.carryOut(QueuePurge(states, addedBy: now - age, at: now))
         if !purge.hasMore { try await census.confirmEnds() }
-        var body = PurgedJobsBody(queue: queue)
+        var body = PurgedJobsBody(queue: queue, cutoff: Timestamp.rfc3339(unixMilliseconds: cutoff))
         body.deleted = purge.deleted
         body.more = purge.hasMore
-        body.cutoff = Timestamp.rfc3339(unixMilliseconds: cutoff)
         body.notKnown = census.notKnown
         return body
     }

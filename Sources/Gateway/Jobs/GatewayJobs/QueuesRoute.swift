@@ -21,12 +21,13 @@ struct QueuesRoute: Sendable {
     private static let workTime: Duration = .seconds(10)
 
     let client: QueueClient
+    let admission: AccessControl
 
     func add(to router: inout Router) {
         let limit = Deadline.holder(after: QueueBudget.round)
         let long = Deadline.holder(after: QueueBudget.round + Self.workTime)
-        router.on(.get, "/queues", for: .read, within: limit, respond: list)
-        router.on(.get, "/queues/{name}", for: .read, within: limit, respond: show)
+        router.on(.get, "/queues", for: .status, within: limit, respond: list)
+        router.on(.get, "/queues/{name}", for: .status, within: limit, respond: show)
         router.on(.get, "/queues/{name}/dead", for: .read, within: limit, respond: listDead)
         router.on(.post, "/queues/{name}/retry", for: .operate, within: long) {
             request async throws(Problem) in try await endDead(request, isDiscarded: false)
@@ -39,16 +40,22 @@ struct QueuesRoute: Sendable {
     private func list(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
         var all: QueuesBody = try await client.count()
-        // A first node that knows no other disk may as well be cut off from all queues.
-        if all.notKnown.isEmpty, !client.access.roster.hasResumed {
-            all.notKnown = client.access.roster.readiness.unreachedAddresses.sorted()
+        if !showsErrors(to: request) {
+            for index in all.queues.indices { all.queues[index].lastError = nil }
         }
         return Response(json: all)
     }
 
     private func show(_ request: Request) async throws(Problem) -> Response {
         try request.query.allow()
-        return Response(json: try await client.count(request.queueName()))
+        var queue: QueueBody = try await client.count(request.queueName())
+        if !showsErrors(to: request) { queue.lastError = nil }
+        return Response(json: queue)
+    }
+
+    /// The error of a job may quote its payload, which not every user of the machine may see.
+    private func showsErrors(to request: Request) -> Bool {
+        admission.permits(.read, toQueueRequest: request)
     }
 
     private func listDead(_ request: Request) async throws(Problem) -> Response {
@@ -103,7 +110,7 @@ struct QueuesRoute: Sendable {
         switch try Self.selection(in: request, of: queue) {
         case .ids(let ids):
             body.unknown = try await end(ids).map(\.jobText)
-            body.done = ids.count - body.unknown.count
+            body.done = Set(ids).count - Set(body.unknown).count
         case .all(var after):
             let deadline = ContinuousClock.now + Self.workTime
             // Each letter comes once, also if it fails again at once.

@@ -11,11 +11,15 @@ import Reactor
 
 /// `GET`, `PATCH` and `DELETE /queues/{name}/settings`.
 struct SettingsRoute: Sendable {
+    /// Only SQS's `RedrivePolicy` names a queue for the dead letters.
+    private static let fields: [QueueField] =
+        QueueField.allCases.filter { $0 != .deadLetterQueue }
+
     let client: QueueClient
 
     func add(to router: inout Router) {
         let limit = Deadline.holder(after: QueueBudget.copyLimit + QueueBudget.round)
-        router.on(.get, "/queues/{name}/settings", for: .read, within: limit) {
+        router.on(.get, "/queues/{name}/settings", for: .status, within: limit) {
             request async throws(Problem) in
             try await ask(nil, for: request)
         }
@@ -66,10 +70,10 @@ struct SettingsRoute: Sendable {
         if type?.hasPrefix("application/merge-patch+json") != true { try request.requireJSON() }
         var reader = try JSONBodyReader(request.body)
         var values = QueueSettings()
-        var fields: Set<SettingsChange.Field> = []
+        var fields: Set<QueueField> = []
         while let name = try reader.nextName() {
-            guard let field = SettingsChange.Field(rawValue: name) else {
-                throw .unknownField(name, known: SettingsChange.Field.allCases.map(\.rawValue))
+            guard let field = Self.fields.first(where: { $0.rawValue == name }) else {
+                throw .unknownField(name, known: Self.fields.map(\.rawValue))
             }
             fields.insert(field)
             let json: [UInt8] = try reader.compactValue()
@@ -77,7 +81,7 @@ struct SettingsRoute: Sendable {
             guard spelling != "null" else { continue }
             if let option = QueueOption.all.first(where: { $0.field == field }) {
                 var value = JSONReader(json)
-                values[keyPath: option.place] = try option.read((try? value.string()) ?? "")
+                values[option] = try option.read((try? value.string()) ?? "")
             } else if field == .attempts {
                 values.defaults.attemptLimit = try QueueOption.attempts.read(spelling)
             } else if let isPaused = Bool(spelling) {
@@ -102,5 +106,6 @@ extension QueueSettingsBody {
         backoff = settings.defaults.backoff?.text
         sqsWait = settings.sqsWait?.text
         maxWait = settings.maxWait?.text
+        deadLetterQueue = settings.deadLetterQueue
     }
 }

@@ -21,9 +21,7 @@ struct SteeringRoute: Sendable {
             request async throws(Problem) in try await steer(request) { .run($0) }
         }
         router.on(.post, "/queues/{name}/free", for: .operate, within: limit) {
-            request async throws(Problem) in
-            try client.requireUpgrade(to: .third)
-            return try await steer(request) { .free($0) }
+            request async throws(Problem) in try await steer(request) { .free($0) }
         }
         router.on(.post, "/queues/{name}/purge", for: .operate, within: limit, respond: purge)
     }

@@ -72,20 +72,41 @@ struct QueueActions: Sendable {
             let values: QueueAttributes = wanted.missing(in: former, isNew: isNew)
             guard !values.isEmpty else { return located() }
             try signer.require([.operate], at: queue)
-            do throws(Problem) {
-                try await store(values)
-                return located()
-            } catch {
-                guard error.body.code == "holder-outdated" else { throw error }
-                return located(doubt: error.body.code)
+            try await check(values.redrive?.target)
+            var doubt: String?
+            // During an upgrade, an earlier holder may be able to store all but the target.
+            for values in [values, values.withoutTarget] {
+                do throws(Problem) {
+                    try await store(values)
+                    break
+                } catch {
+                    guard error.body.code == "holder-outdated" else { throw error }
+                    doubt = error.body.code
+                }
             }
+            return located(doubt: doubt)
         }
     }
 
     func set(_ values: QueueAttributes) -> Handling {
         .sqs(within: Self.time) {
+            try await check(values.redrive?.target)
             try await store(values)
             return Response { _ in }
+        }
+    }
+
+    /// Throws unless this client may send the queue's dead letters to the target.
+    private func check(_ target: String?) async throws {
+        guard let target else { return }
+        // A token for this queue must not add jobs to another.
+        try signer.require([.operate], at: target)
+        switch try await client.check(target, asTargetOf: queue) {
+        // Each move checks the target again.
+        case .usable, .notKnown: break
+        case .missing: throw RedrivePolicy.refusal(of: target, "Dead letter target does not exist")
+        case .circular:
+            throw RedrivePolicy.refusal(of: target, "Dead letters would return to \(queue)")
         }
     }
 
@@ -137,8 +158,14 @@ struct QueueActions: Sendable {
             var values: [String: String] = QueueAttribute.constants
             let arnPrefix: String = "arn:aws:sqs:\(region):\(Self.account):"
             values["QueueArn"] = arnPrefix + queue
-            values[RedrivePolicy.name] = settings?.defaults.attemptLimit.map {
-                RedrivePolicy.text(attempts: $0, of: queue, arnPrefix: arnPrefix)
+            if isKnown {
+                let attempts: Int = settings?.defaults.attemptLimit ?? QueueOption.attempts.standard
+                values[RedrivePolicy.name] = RedrivePolicy.text(
+                    attempts: attempts,
+                    target: settings?.deadLetterQueue,
+                    of: queue,
+                    arnPrefix: arnPrefix
+                )
             }
             for attribute in QueueAttribute.allCases where isKnown {
                 values[attribute.rawValue] = "\(attribute.value(in: settings).components.seconds)"

@@ -25,7 +25,7 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
     /// The attributes of what pingd lacks, each with the value that turns it off, and advice.
     fileprivate static let lacking: [String: (off: String, advice: String)] = {
         let order: String = "has no FIFO queues; use a standard queue"
-        let redrive: String = "keeps dead letters in their own queue"
+        let redrive: String = "lets any queue take dead letters"
         let keys: String = "does not encrypt its disk; use an encrypted file system"
         return [
             "FifoQueue": ("false", order), "ContentBasedDeduplication": ("false", order),
@@ -69,7 +69,7 @@ package enum QueueAttribute: String, CaseIterable, Sendable {
 
     /// `nil` if it is not set.
     package func stored(in settings: QueueSettings?) -> Duration? {
-        settings?[keyPath: option.place]
+        settings?[option]
     }
 
     package func value(in settings: QueueSettings?) -> Duration {
@@ -92,6 +92,13 @@ package struct QueueAttributes: Equatable, Sendable {
     package var redrive: RedrivePolicy?
 
     package var isEmpty: Bool { times.isEmpty && redrive == nil }
+
+    /// The same, with the dead letters left in their queue.
+    package var withoutTarget: QueueAttributes {
+        var rest: QueueAttributes = self
+        if let attempts = redrive?.attempts { rest.redrive = .on(attempts: attempts, target: nil) }
+        return rest
+    }
 
     private init() {}
 
@@ -123,6 +130,9 @@ package struct QueueAttributes: Equatable, Sendable {
         if let wanted = redrive?.attempts, settings?.defaults.attemptLimit ?? wanted != wanted {
             return RedrivePolicy.name
         }
+        if let wanted = redrive?.target, settings?.deadLetterQueue ?? wanted != wanted {
+            return RedrivePolicy.name
+        }
         return QueueAttribute.allCases.first { attribute in
             guard let wanted = times[attribute], let stored = attribute.stored(in: settings)
             else { return false }
@@ -136,17 +146,22 @@ package struct QueueAttributes: Equatable, Sendable {
         for attribute in QueueAttribute.allCases where attribute.stored(in: settings) == nil {
             missing.times[attribute] = times[attribute] ?? (isNew ? attribute.value(in: nil) : nil)
         }
-        if redrive != .off, settings?.defaults.attemptLimit == nil { missing.redrive = redrive }
+        guard case .on(let attempts, let target) = redrive else { return missing }
+        let (limit, stored) = (settings?.defaults.attemptLimit, settings?.deadLetterQueue)
+        if limit == nil || stored == nil && target != nil {
+            missing.redrive = .on(attempts: limit ?? attempts, target: stored ?? target)
+        }
         return missing
     }
 
     package func change(revision: UInt64) -> SettingsChange {
         var settings = QueueSettings()
-        for (attribute, value) in times { settings[keyPath: attribute.option.place] = value }
+        for (attribute, value) in times { settings[attribute.option] = value }
         settings.defaults.attemptLimit = redrive?.attempts
+        settings.deadLetterQueue = redrive?.target
         var change = SettingsChange(settings, revision: revision)
         change.fields = Set(times.keys.map(\.option.field))
-        if redrive != nil { change.fields.insert(.attempts) }
+        if redrive != nil { change.fields.formUnion([.attempts, .deadLetterQueue]) }
         return change
     }
 }

@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayAPI
 import JSONText
 
-/// The attribute `RedrivePolicy` of an SQS queue, which is the setting `attempts` of a job queue.
+/// The attribute `RedrivePolicy` of an SQS queue: the settings `attempts` and `deadLetterQueue`.
 ///
 /// Celery reads it before it rejects a task: without a policy, Celery deletes the message.
 package enum RedrivePolicy: Equatable, Sendable {
     case off
-    case attempts(Int)
+    /// Without a target, the queue keeps its dead letters.
+    case on(attempts: Int, target: String?)
 
     package static let name: String = "RedrivePolicy"
 
     /// That of Amazon, which is narrower than the setting's.
     private static let range: ClosedRange<Int> = 1...1_000
+    /// Begins the name that is reported in place of a target; no queue can have such a name.
+    private static let placeholder: String = "_dead-"
 
-    /// Reads the attribute, with Amazon's errors; the target must be an ARN, and is not used.
+    /// Reads the attribute, with Amazon's errors; of the target's ARN, only the name counts.
     init(_ text: String) throws(SQSError) {
         guard !text.isEmpty else {
             self = .off
@@ -53,23 +57,36 @@ package enum RedrivePolicy: Equatable, Sendable {
             )
         }
         let parts: [Substring] = target.split(separator: ":" as Character)
-        guard parts.count == 6, parts[0] == "arn", parts[2] == "sqs" else {
+        let queue = String(parts.last ?? "")
+        guard parts.count == 6, parts[0] == "arn", parts[2] == "sqs",
+            QueueName.isValid(queue) || queue.hasPrefix(Self.placeholder)
+        else {
             throw refusal("Invalid value for deadLetterTargetArn")
         }
-        self = .attempts(attempts)
+        // A client may write back the policy that it has read.
+        self = .on(attempts: attempts, target: QueueName.isValid(queue) ? queue : nil)
     }
 
     /// `nil` without a policy.
-    package var attempts: Int? { if case .attempts(let count) = self { count } else { nil } }
+    package var attempts: Int? { if case .on(let count, _) = self { count } else { nil } }
+
+    package var target: String? { if case .on(_, let target) = self { target } else { nil } }
+
+    /// The error for a target that is well-formed, and cannot be used.
+    package static func refusal(of target: String, _ reason: String) -> SQSError {
+        .invalid("Value \(target) for parameter \(name) is invalid. Reason: \(reason).")
+    }
 
     /// Writes the attribute for a queue whose ARN is `arnPrefix` and its name.
     ///
-    /// A queue keeps its own dead letters, so the target has a name that no queue can have. With
-    /// the queue's own ARN, a script that empties the target would delete living messages.
-    package static func text(attempts: Int, of queue: String, arnPrefix: String) -> String {
+    /// A queue without a target reports a placeholder. With the queue's own ARN, a script that
+    /// empties the target would delete living messages.
+    package static func text(attempts: Int, target: String?, of queue: String, arnPrefix: String)
+        -> String
+    {
         var json = JSONWriter()
         json.openObject()
-        json.member("deadLetterTargetArn", "\(arnPrefix)_dead-\(queue)")
+        json.member("deadLetterTargetArn", arnPrefix + (target ?? placeholder + queue))
         json.member("maxReceiveCount", attempts)
         json.closeObject()
         return String(decoding: json.bytes, as: UTF8.self)

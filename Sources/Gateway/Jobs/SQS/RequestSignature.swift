@@ -102,12 +102,9 @@ package struct RequestSignature: Sendable {
     private static func canonical(_ path: String) -> String {
         var bytes: [UInt8] = []
         for byte in path.utf8 where byte != UInt8(ascii: "/") || bytes.last != byte {
-            switch Unicode.Scalar(byte) {
-            case "a"..."z", "A"..."Z", "0"..."9", "-", ".", "_", "~", "/": bytes.append(byte)
-            default: bytes += ("%" + byte.hexadecimal(digits: 2).uppercased()).utf8
-            }
+            bytes.append(byte)
         }
-        return String(decoding: bytes, as: UTF8.self)
+        return PercentEncoding.encode(String(decoding: bytes, as: UTF8.self), except: "-._~/")
     }
 
     /// Compares in constant time.

@@ -8,14 +8,6 @@ package struct SQSMessage: Equatable, Sendable {
     static let sizeLimit: Int = JobContent.payloadLimit
     static let longestDelay: Int = 900
 
-    /// SQS's meaning of a job, for what its queue does not set: no pause, and no end of attempts.
-    private static let fallback: JobChoices = {
-        var choices = JobChoices()
-        choices.backoff = .zero
-        choices.attemptLimit = QueueOption.attempts.range.upperBound
-        return choices
-    }()
-
     package let job: NewJob
     package let attributes: [MessageAttribute]
     /// The system attribute `AWSTraceHeader`, if there is one.
@@ -56,7 +48,7 @@ package struct SQSMessage: Equatable, Sendable {
             )
         }
         var job = NewJob(id: 0, choices, JobContent(body, attributes: texts))
-        job.fallback = Self.fallback
+        job.fallback = .sqs
         self.job = job
         guard size <= Self.sizeLimit else {
             throw .invalid("A message with its attributes must not exceed \(Self.sizeLimit) bytes.")

@@ -125,7 +125,7 @@ package struct CallQueue: Sendable {
     /// that an answer needs.
     package mutating func take(
         _ methods: Set<String>?,
-        as id: String,
+        as newID: @autoclosure () -> String,
         until leaseEnd: Instant,
         now: Instant
     ) -> QueuedCall? {
@@ -133,7 +133,8 @@ package struct CallQueue: Sendable {
             guard let call = calls[number] else { return false }
             return call.deadline.map { $0 > now } ?? true && methods?.contains(call.method) ?? true
         }
-        guard let place, leases[id] == nil, var call = calls[waiting[place]] else { return nil }
+        guard let place, case let id = newID(), leases[id] == nil, var call = calls[waiting[place]]
+        else { return nil }
         waiting.remove(at: place)
         call.attempt += 1
         call.leasedUntil = leaseEnd
@@ -272,6 +273,8 @@ package struct QueuedCall: Equatable, Sendable {
     package internal(set) var leasedUntil: Instant?
     /// The IDs of all leases, the latest last.
     var leases: [String] = []
+
+    package var latestLease: String? { leases.last }
 }
 
 /// The latest expired leases, with the reason to refuse an answer to each.

@@ -117,7 +117,7 @@ package struct InboxMessage: Equatable, Sendable {
     /// Whether this is a ping or a pong, and not an application's message with the same fields.
     package var isPing: Bool { segment.arePings }
     /// The memory that the message needs, roughly.
-    var size: Int { payloadBytes + segment.overhead }
+    package var size: Int { payloadBytes + segment.overhead }
     /// The bytes of all payloads that stay in memory with this message.
     var keptBytes: Int { segment.payloads.bytes.count }
 

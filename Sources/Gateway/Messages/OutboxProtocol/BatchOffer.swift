@@ -8,9 +8,7 @@ struct BatchOffer: Sendable {
     /// The highest number that this process had tried to send before.
     let triedBefore: UInt64
     let begun: Instant
-    var call: UInt64
-    /// Whether the call carries a topic.
-    var hasTopics: Bool
+    let call: UInt64
 }
 
 /// Fits the size of offers, and the pauses between them, to the room in a recipient's inbox.
@@ -27,8 +25,15 @@ struct OfferPace: Sendable {
     }
 
     /// Returns the pause before the next offer, which grows while the inbox takes nothing.
-    mutating func noteFullInbox(afterTaking count: Int, _ limits: OutboxBatchLimits) -> Duration {
-        limit = min(max(limits.messagesPerOffer, 2 * count), limits.messagesPerCall)
+    ///
+    /// An inbox without a journal gets whole offers, since its reader sees only what is offered.
+    mutating func note(
+        _ failure: OutboxDelivery.Failure,
+        afterTaking count: Int,
+        _ limits: OutboxBatchLimits
+    ) -> Duration {
+        let fitting: Int = min(max(limits.messagesPerOffer, 2 * count), limits.messagesPerCall)
+        limit = failure == .unread ? nil : fitting
         if count > 0 { backoff.reset() }
         return backoff.next()
     }

@@ -60,17 +60,14 @@ package struct OutboxCall: Equatable, Sendable {
 
 /// How an `OutboxCall` has ended.
 package enum OutboxCallResult: Equatable, Sendable {
-    /// The recipient has the whole batch. The reply of 0.1.0 says no more, and is `nil`.
-    case confirmed(OutboxReply?)
-    /// The recipient has room only for the first messages. `highest` is `OutboxReply.highest`.
-    case inboxFull(held: Int, highest: UInt64)
+    /// The recipient has the whole batch.
+    case confirmed(OutboxReply)
+    /// The recipient confirms only the first messages. `highest` is `OutboxReply.highest`.
+    case partly(held: Int, highest: UInt64, OutboxDelivery.Failure)
     /// The recipient has stored nothing, because the batch is not the next one.
     case outOfOrder
-    /// The recipient cannot read the batch; releases before 0.4.0 answer a topic so.
-    case unreadable
-    case unknownMethod
-    /// The recipient takes no calls at all.
-    case noLanes
+    /// The recipient takes no batches: it has no lanes, or is a program that embeds the library.
+    case notServed
     case busy
     /// The recipient restarts, which is no failure; the driver has waited for news of it.
     case restarting

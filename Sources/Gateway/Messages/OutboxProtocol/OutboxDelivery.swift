@@ -28,6 +28,8 @@ package struct OutboxDelivery: Sendable {
     /// Why a member that is present does not get its messages.
     package enum Failure: Sendable {
         case inboxFull
+        /// The member has no journal, and no reader has fetched the oldest message there.
+        case unread
         case notConfirmed
     }
 
@@ -132,17 +134,12 @@ struct DeliveryContext: Sendable {
         static func < (a: Pause, b: Pause) -> Bool { (a.end, a.recipient) < (b.end, b.recipient) }
     }
 
-    /// How long a member without `pingd.deliver-next` gets no window; it may be upgraded.
-    private static let windowPause: Duration = .seconds(600)
-
     let identity: UInt64
     let limits: OutboxBatchLimits
     var budget: WindowBudget
     var pauses = Heap<Pause>()
     var retries: UInt64 = 0
     private(set) var isOutdated = false
-    /// Until when the recipients that lack `pingd.deliver-next` get no window.
-    private var windowless: [String: Instant] = [:]
     private var lastCall: UInt64 = 0
 
     var now = Instant.origin
@@ -160,15 +157,6 @@ struct DeliveryContext: Sendable {
     mutating func nextCall() -> UInt64 {
         lastCall += 1
         return lastCall
-    }
-
-    func allowsWindow(to recipient: String, at time: Instant) -> Bool {
-        windowless[recipient].map { $0 < time } ?? true
-    }
-
-    mutating func suspendWindows(to recipient: String) {
-        windowless = windowless.filter { [now] in $0.value > now }
-        windowless[recipient] = now + Self.windowPause
     }
 
     mutating func reportOutdated(by member: String) {

@@ -105,8 +105,8 @@ struct OutboxWindow: Sendable {
         // No batch is stored after a refused one. Counting those as tried would hide that a copy of
         // the journal has used their numbers.
         switch result {
-        case .unknownMethod, .outOfOrder: break
-        case .inboxFull: tried = last
+        case .notServed, .outOfOrder: break
+        case .partly: tried = last
         default: tried = end.number
         }
         return (messages, result)

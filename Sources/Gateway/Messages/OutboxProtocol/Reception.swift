@@ -84,7 +84,7 @@ package struct OutboxDuplicateFilter: Sendable {
 
     package struct Outbox: Equatable, Sendable {
         package let identity: UInt64
-        var highest: UInt64
+        package fileprivate(set) var highest: UInt64
     }
 
     /// By member; the outbox that was heard last comes last.

@@ -56,7 +56,7 @@ struct RecipientDelivery: Sendable {
         indirect case renew(from: UInt64, held: [OutboxMessage], then: Step)
         case open(OutboxWindow)
         case fillWindow
-        case waitForRoom(afterTaking: Int)
+        case waitForReader(OutboxDelivery.Failure, afterTaking: Int)
         case sendAlone(ArraySlice<OutboxMessage>, until: Instant)
     }
 
@@ -171,9 +171,9 @@ struct RecipientDelivery: Sendable {
             window = new
             fillWindow(&context)
         case .fillWindow: fillWindow(&context)
-        case .waitForRoom(let count):
-            lastFailure = .inboxFull
-            pause(for: pace.noteFullInbox(afterTaking: count, context.limits), &context)
+        case .waitForReader(let failure, let count):
+            lastFailure = failure
+            pause(for: pace.note(failure, afterTaking: count, context.limits), &context)
         case .sendAlone(let messages, let end):
             guard let first = messages.first, context.now < end else { return beginRound(&context) }
             ask(.sendAlone(first), as: .sendingAlone(messages, until: end), &context)
@@ -198,13 +198,7 @@ struct RecipientDelivery: Sendable {
         let call = OutboxCall(id: context.nextCall(), method: .deliver, messages: messages)
         context.outputs.append(.call(call))
         phase = .offering(
-            BatchOffer(
-                messages: messages,
-                triedBefore: tried,
-                begun: context.now,
-                call: call.id,
-                hasTopics: messages.contains { $0.topic != nil }
-            )
+            BatchOffer(messages: messages, triedBefore: tried, begun: context.now, call: call.id)
         )
         tried = max(tried, messages[messages.count - 1].number)
     }
@@ -220,31 +214,19 @@ struct RecipientDelivery: Sendable {
             pace.noteConfirmation(context.limits)
             // An inbox that takes a small offer may still be full.
             if pace.limit == nil { lastFailure = nil }
-            // Release 0.1.0 replies with no bytes, and passes unknown methods to its application.
             let opensWindow =
-                reply.map { $0.highest < messages[0].number } == true
+                reply.highest < messages[0].number
                 && Self.isFull(messages, at: context.limits.offerBytes, context)
-                && context.allowsWindow(to: name, at: offer.begun)
             let window = OutboxWindow(after: messages, confirmedIn: context.now - offer.begun)
             let step: Step = opensWindow ? .open(window) : .beginRound
-            accept(messages.count, of: offer, reply ?? OutboxReply(), then: step, &context)
-        case .inboxFull(let held, let highest):
-            let reply = OutboxReply(highest: highest)
-            accept(held, of: offer, reply, then: .waitForRoom(afterTaking: held), &context)
-        case .unreadable where offer.hasTopics:
-            var plain = messages
-            for index in plain.indices { plain[index].topic = nil }
-            var second = offer
-            second.call = context.nextCall()
-            second.hasTopics = false
-            context.outputs.append(
-                .call(OutboxCall(id: second.call, method: .deliver, messages: plain))
-            )
-            phase = .offering(second)
-        case .unknownMethod, .noLanes:
+            accept(messages.count, of: offer, reply, then: step, &context)
+        case .partly(let held, let highest, let failure):
+            let step = Step.waitForReader(failure, afterTaking: held)
+            accept(held, of: offer, OutboxReply(highest: highest), then: step, &context)
+        case .notServed:
             take(.sendAlone(messages[...], until: context.now + Self.timeAlone), &context)
         case .restarting: beginRound(&context)
-        case .unreadable, .outOfOrder, .busy, .failed: postpone(messages[0], &context)
+        case .outOfOrder, .busy, .failed: postpone(messages[0], &context)
         }
     }
 
@@ -325,12 +307,10 @@ struct RecipientDelivery: Sendable {
         depth = 1
         closeWindow(&context)
         switch result {
-        case .inboxFull(let held, _):
-            complete(Array(messages.prefix(held)), then: .waitForRoom(afterTaking: held), &context)
-        case .unknownMethod:
-            context.suspendWindows(to: name)
-            beginRound(&context)
-        case .restarting, .busy, .outOfOrder: beginRound(&context)
+        case .partly(let held, _, let failure):
+            let step = Step.waitForReader(failure, afterTaking: held)
+            complete(Array(messages.prefix(held)), then: step, &context)
+        case .restarting, .busy, .outOfOrder, .notServed: beginRound(&context)
         default: postpone(messages[0], &context)
         }
     }

@@ -15,6 +15,8 @@ extension APIBody {
     package func write(to json: inout JSONWriter) { BodyEncoder.write(self, to: &json) }
 }
 
+extension Array: APIBody where Element: APIBody {}
+
 /// Bodies within a body; `nil` leaves the member out.
 extension JSONWriter {
     mutating func member(_ name: StaticString, _ body: (some APIBody)?) {

@@ -37,8 +37,8 @@ package struct ClusterKeysBody: APIBody {
     package var members: [Member]
     /// The members that are dead, and come back with the keys that they had.
     package var dead: [String]
-    /// The same for members that have left, as each does when it is stopped; `nil` from 0.2.0.
-    package var left: [String]?
+    /// The same for members that have left, as each does when it is stopped.
+    package var left: [String]
     /// What a change from this node does not change, a sentence each.
     package var undone: [String]?
 

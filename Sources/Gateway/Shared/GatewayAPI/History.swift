@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The answer to `GET /history`: what has happened to members, the oldest first.
+/// The answer to `GET /history`: what has happened, the oldest first.
 package struct HistoryBody: APIBody {
     package var entries: [HistoryEntryBody]
     /// The number of the newest entry of all; ask for later ones with `after`.
     package var last: UInt64
+    /// With `scope=cluster`, the members whose own changes are missing.
+    package var notKnown: [String]?
 
     package init(entries: [HistoryEntryBody], last: UInt64) {
         self.entries = entries
@@ -12,7 +14,7 @@ package struct HistoryBody: APIBody {
     }
 }
 
-/// One change of a member, and what led to it.
+/// One change of a member or at a member, and what led to it.
 package struct HistoryEntryBody: APIBody {
     package var number: UInt64
     /// RFC 3339 with milliseconds, UTC.
@@ -28,6 +30,9 @@ package struct HistoryEntryBody: APIBody {
     package var cause: String?
     /// What has happened, and why, as a sentence.
     package var summary: String
+    /// For a change of an instance: its service, and what its id and tags say of its version.
+    package var service: String?
+    package var version: String?
     /// What led to the change, the oldest first.
     package var evidence: [EvidenceBody]
 
@@ -91,8 +96,8 @@ package struct ForgetBody: APIBody {
     package var forgotten: [String]
     /// The members that have not answered in time, sorted by name.
     package var silent: [String]
-    /// The member's durable messages that nodes have cancelled; `nil` from an earlier release.
-    package var cancelled: [CancelledBody]?
+    /// The member's durable messages that nodes have cancelled.
+    package var cancelled: [CancelledBody] = []
 
     package init(name: String, forgotten: [String], silent: [String]) {
         self.name = name

@@ -29,7 +29,7 @@ package struct JobBody: APIBody {
     /// The attempts that have begun, and those that the job may have.
     package var attempt: Int
     package var attempts: Int
-    /// `nil` for a job of 0.5.0, like `ageSeconds`.
+    /// `nil` for a job that was stored in format 6, like `ageSeconds`.
     package var addedAt: String?
     package var ageSeconds: Int?
     /// From when a waiting or delayed job may run.
@@ -101,12 +101,15 @@ package struct PurgedJobsBody: APIBody {
     package var deleted: Int = 0
     /// Whether the time was over first: repeat the request with this `cutoff`.
     package var more: Bool = false
-    /// Jobs that were added after this time stay; `nil` from a node of 0.6.0.
-    package var cutoff: String?
+    /// Jobs that were added after this time stay.
+    package var cutoff: String
     /// Members that could not be asked; a job that only they have stays.
     package var notKnown: [String] = []
 
-    package init(queue: String) { self.queue = queue }
+    package init(queue: String, cutoff: String) {
+        self.queue = queue
+        self.cutoff = cutoff
+    }
 }
 
 /// The answer to `/queues/{name}/settings`; a setting that is not made is `nil`.
@@ -118,12 +121,13 @@ package struct QueueSettingsBody: APIBody {
     package var backoff: String?
     package var sqsWait: String?
     package var maxWait: String?
+    package var deadLetterQueue: String?
     package var paused: Bool
     /// After a change, the disks that have it: 1 or 2.
     package var copies: Int?
-    /// Members that may have other settings; `nil` within a `QueueBody`, and from a node of 0.6.0.
+    /// Members that may have other settings; `nil` within a `QueueBody`.
     package var notKnown: [String]?
-    /// `nil` within a `QueueBody`, and from a node of 0.7.0 or earlier.
+    /// `nil` within a `QueueBody`.
     package var defaults: QueueDefaultsBody?
 
     package init(paused: Bool) { self.paused = paused }

@@ -39,7 +39,7 @@ package struct LeasedJobsBody: Decodable, Equatable, Sendable {
         package var attempt: Int
         /// After this many attempts, the job becomes a dead letter.
         package var attempts: Int
-        /// `nil` for a job of 0.5.0.
+        /// `nil` for a job that was stored in format 6.
         package var addedAt: String?
         /// Size of the payload.
         package var bytes: Int
@@ -50,7 +50,7 @@ package struct LeasedJobsBody: Decodable, Equatable, Sendable {
     }
 
     package var queue: String
-    /// How long the leases last; `nil` without jobs, and from a node of 0.5.0.
+    /// How long the leases last; `nil` without jobs.
     package var leaseSeconds: Double?
     package var jobs: [Job]
 }
@@ -97,8 +97,7 @@ package struct DeadJobsBody: APIBody {
         package var damaged: Bool?
         package var addedAt: String?
         package var attributes: [String: String]?
-        /// `nil` from a node of 0.5.0.
-        package var failures: [JobFailureBody]?
+        package var failures: [JobFailureBody] = []
 
         package init(id: String, reason: String, attempts: Int, diedAt: String, payload: [UInt8]) {
             self.id = id
@@ -137,8 +136,8 @@ package struct DeadJobsResultBody: APIBody {
     package var left: Int
     /// Set if the time was over before `all` were done: repeat the request with this `after`.
     package var after: String?
-    /// See `QueueBody.notKnown`; `nil` from a node of 0.6.0 or earlier.
-    package var notKnown: [String]?
+    /// See `QueueBody.notKnown`.
+    package var notKnown: [String] = []
 
     package init(queue: String, done: Int, unknown: [String], left: Int, after: String?) {
         self.queue = queue

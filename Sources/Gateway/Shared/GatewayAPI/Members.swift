@@ -41,8 +41,8 @@ package struct MembersBody: Decodable, Equatable, Sendable {
     package var localName: String
     /// Grows with every visible change; also the strong `ETag`.
     package var version: UInt64
-    /// False while the node has not found its cluster; `nil` from nodes up to 0.2.0.
-    package var complete: Bool?
+    /// False while the node has not found its cluster.
+    package var complete: Bool
     package var counts: Counts
     /// Sorted by name, bytewise.
     package var members: [MemberBody]
@@ -87,7 +87,7 @@ package struct MemberBody: Decodable, Equatable, Sendable {
     package var unreplaced: Bool?
     /// The newest entries of the history about the member, the newest first; `nil` in lists.
     package var history: [HistoryEntryBody]?
-    /// The healthy instances of the service that the list was asked for; `nil` up to 0.3.0.
+    /// The healthy instances of the service that the list was asked for, if it was.
     package var instances: [InstanceBody]?
 }
 

@@ -140,7 +140,7 @@ package struct LeaveBody: APIBody {
     package var left = true
     /// Whether the other members were told in time.
     package var told: Bool
-    /// What stays on the node's disk; `nil` if the journal has not told, and up to 0.4.0.
+    /// What stays on the node's disk; `nil` if the journal has not told.
     package var stranded: StrandedBody?
 
     package init(told: Bool, stranded: StrandedBody? = nil) {
@@ -170,6 +170,8 @@ package struct KeysBody: APIBody {
     package var keys: [Key]
     /// Whether changes outlast the process.
     package var saved: Bool
+    /// The file from which the node has its keys; `nil` if a setting has given the key.
+    package var file: String?
 
     package init(keys: [Key], saved: Bool) {
         self.keys = keys
@@ -194,5 +196,5 @@ package struct MetaBody: Decodable, Equatable, Sendable {
 
 /// The version that `pingd` and `pingctl` of one build say of themselves.
 package enum ProgramVersion {
-    package static let text = "0.9.0"
+    package static let text = "0.10.0-dev"
 }

@@ -10,7 +10,7 @@ package struct OutboxBody: APIBody {
         package var bytes: Int
         /// How long the oldest message has waited.
         package var ageSeconds: Int
-        /// When the oldest message expires, RFC 3339 with milliseconds, UTC.
+        /// When the oldest message expires, RFC 3339 with milliseconds, UTC; or `never`.
         package var expiresAt: String
         /// The raw value of an `OutboxReason`.
         package var reason: String
@@ -32,12 +32,15 @@ package struct OutboxBody: APIBody {
         }
     }
 
+    /// The end of a message without a `ttl`, as RFC 5280 §4.1.2.5 has it for certificates.
+    package static let never: String = "9999-12-31T23:59:59.000Z"
+
     /// The copies for all recipients.
     package var messages: Int
     package var bytes: Int
     /// Sorted by name.
     package var recipients: [Recipient]
-    /// With `to`: the copies that follow their key; `nil` from a node up to 0.4.0.
+    /// With `to`: the copies that follow their key.
     package var following: Int?
     package var followingBytes: Int?
 
@@ -53,6 +56,7 @@ package enum OutboxReason: String, CaseIterable, Sendable {
     case sending
     case memberAway = "member-away"
     case inboxFull = "inbox-full"
+    case unread
     case notConfirmed = "not-confirmed"
 
     /// For people, without a full stop.
@@ -61,6 +65,7 @@ package enum OutboxReason: String, CaseIterable, Sendable {
         case .sending: "the member is still receiving them"
         case .memberAway: "the member is dead or has left"
         case .inboxFull: "the member's inbox is full of messages that wait for their reader"
+        case .unread: "the member has no data directory, and no program has read them there"
         case .notConfirmed: "the member does not confirm them"
         }
     }

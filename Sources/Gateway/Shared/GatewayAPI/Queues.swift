@@ -83,7 +83,7 @@ package struct HoldingBody: APIBody {
     package var jobs: Int
     /// Those of them that no other reachable member has.
     package var onlyHere: Int
-    /// After a resume: whether the node held queues before; `nil` up to 0.6.0.
+    /// After a resume: whether the node held queues before.
     package var wasHolding: Bool?
 
     package init(holding: Bool, jobs: Int, onlyHere: Int) {

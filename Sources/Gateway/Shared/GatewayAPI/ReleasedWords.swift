@@ -5,10 +5,6 @@
 /// Released nodes have no field for these facts. Nodes write the words from here, and pingctl reads
 /// them only here. A new decision gets a code or a field instead.
 package enum ReleasedWords {
-    /// The reason of `GET /readyz`; nodes of 0.1.0 have no `complete` in `GET /members`.
-    package static let notJoined: String =
-        "The node has not reached another member of the cluster yet."
-
     /// The beginnings of an `invalid-request` that refuses a name, not a value.
     package static let unknownParameter: String = "Unknown parameter"
     package static let unknownField: String = "Unknown field"

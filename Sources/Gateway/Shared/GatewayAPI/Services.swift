@@ -6,6 +6,8 @@ package struct ServicesBody: APIBody {
     package var services: [ServiceBody]
     /// The members whose latest instances are not known; `nil` if there is no such member.
     package var notKnown: [String]?
+    /// False at a first node that has reached no other member; otherwise `nil`.
+    package var complete: Bool?
 
     package init(services: [ServiceBody]) { self.services = services }
 }
@@ -19,6 +21,8 @@ package struct ServiceBody: APIBody {
     package var instances: [InstanceBody]
     /// Up to 20 members that may have other instances than these.
     package var notKnown: [String]?
+    /// See `ServicesBody.complete`.
+    package var complete: Bool?
 
     package init(name: String, healthy: Int, instances: [InstanceBody]) {
         self.name = name
@@ -43,7 +47,7 @@ package struct InstanceBody: APIBody {
     package var address: String?
     /// `nil` if the member names no instance, as with one plain `--service`.
     package var id: String?
-    /// `nil` in the responses of earlier releases.
+    /// `nil` for an entry that stands for instances that are not known.
     package var weight: Int?
     package var tags: [String]?
     /// A doubt about `health`, as a sentence.
@@ -73,8 +77,7 @@ package struct DrainBody: APIBody {
     package var instance: InstanceBody
     /// Requests that this node still proxies to these instances.
     package var open: Int
-    /// `nil` in the responses of earlier releases.
-    package var instances: [InstanceBody]?
+    package var instances: [InstanceBody] = []
 
     package init(service: String, instance: InstanceBody, open: Int) {
         self.service = service

@@ -34,7 +34,7 @@ package struct StatusBody: APIBody {
     package struct Reports: APIBody {
         /// How many members' findings are current, this node's too.
         package var current: Int = 1
-        /// Those of them that run an earlier release, and tell only of themselves.
+        /// The members with the finding `member-too-old`.
         package var older: [String] = []
         /// The members whose findings are old or missing.
         package var missing: [String] = []
@@ -44,24 +44,40 @@ package struct StatusBody: APIBody {
         package init() {}
     }
 
+    /// The requests of the last minute, as `GET /traffic` has them.
+    package struct Traffic: APIBody {
+        /// The worst first.
+        package var sites: [TrafficBody.Site]
+        /// How many more sites there are.
+        package var omitted: Int
+        /// The gateways whose requests are missing.
+        package var notKnown: [String]
+
+        package init(sites: [TrafficBody.Site], omitted: Int, notKnown: [String]) {
+            self.sites = sites
+            self.omitted = omitted
+            self.notKnown = notKnown
+        }
+    }
+
     /// Whether the verdict is `well`.
     package var ok: Bool
-    /// A `Verdict`; `nil` from an earlier release.
-    package var verdict: String?
-    /// What is recovering or could not be checked, a sentence each; `nil` from an earlier release.
-    package var unchecked: [String]?
-    /// What the verdict does not cover, a sentence each; `nil` from an earlier release.
-    package var unseen: [String]?
+    package var verdict: Verdict
+    /// What is recovering or could not be checked, a sentence each.
+    package var unchecked: [String]
+    /// What the verdict does not cover, a sentence each.
+    package var unseen: [String] = []
     /// RFC 3339 with milliseconds, UTC.
     package var at: String
     package var node: Node
+    /// `nil` without sites.
+    package var traffic: Traffic?
     /// `nil` if the answer is the view of one node.
     package var reports: Reports?
     package var counts: MembersBody.Counts
     /// The most severe first.
     package var findings: [FindingBody]
-    /// `nil` from an earlier release.
-    package var promises: [PromiseBody]?
+    package var promises: [PromiseBody]
 
     package init(
         at: String,
@@ -69,18 +85,27 @@ package struct StatusBody: APIBody {
         counts: MembersBody.Counts,
         findings: [FindingBody],
         unchecked: [String] = [],
-        promises: [PromiseBody]? = nil
+        promises: [PromiseBody]
     ) {
-        let verdict = promises.map(Verdict.init) ?? Verdict(findings, unchecked: unchecked)
+        let verdict = Verdict(promises)
         self.promises = promises
         ok = verdict == .well
-        self.verdict = verdict.rawValue
+        self.verdict = verdict
         self.unchecked = unchecked
         self.at = at
         self.node = node
         self.counts = counts
         self.findings = findings
     }
+}
+
+/// How urgent a finding is, the most urgent first.
+package enum Severity: String, CaseIterable, Sendable {
+    /// An operator has to act now.
+    case error
+    /// An operator has to look into it, but the cluster works.
+    case warning
+    case note
 }
 
 /// Something that is wrong, in `GET /status` and `GET /doctor`.
@@ -147,12 +172,11 @@ package struct DoctorBody: APIBody {
 
     /// Whether the verdict is `well`.
     package var ok: Bool
-    /// A `Verdict`; `nil` from an earlier release.
-    package var verdict: String?
-    /// What is recovering or could not be checked, a sentence each; `nil` from an earlier release.
-    package var unchecked: [String]?
-    /// What the verdict does not cover, a sentence each; `nil` from an earlier release.
-    package var unseen: [String]?
+    package var verdict: Verdict
+    /// What is recovering or could not be checked, a sentence each.
+    package var unchecked: [String]
+    /// What the verdict does not cover, a sentence each.
+    package var unseen: [String] = []
     /// RFC 3339 with milliseconds, UTC.
     package var at: String
     /// How many members were asked, the node itself included.
@@ -165,8 +189,7 @@ package struct DoctorBody: APIBody {
     package var pairs: Int?
     /// The most severe first.
     package var findings: [FindingBody]
-    /// `nil` from an earlier release.
-    package var promises: [PromiseBody]?
+    package var promises: [PromiseBody]
     /// The tested links, if the client has asked for them.
     package var links: [LinkBody]?
 
@@ -177,12 +200,12 @@ package struct DoctorBody: APIBody {
         silent: [Silent],
         findings: [FindingBody],
         unchecked: [String] = [],
-        promises: [PromiseBody]? = nil
+        promises: [PromiseBody]
     ) {
-        let verdict = promises.map(Verdict.init) ?? Verdict(findings, unchecked: unchecked)
+        let verdict = Verdict(promises)
         self.promises = promises
         ok = verdict == .well
-        self.verdict = verdict.rawValue
+        self.verdict = verdict
         self.unchecked = unchecked
         self.at = at
         self.asked = asked

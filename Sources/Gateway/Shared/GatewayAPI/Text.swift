@@ -95,25 +95,6 @@ package enum Timestamp {
     }
 }
 
-/// Percent-encoding (RFC 3986 §2.1).
-package enum PercentEncoding {
-    /// Encodes each byte that is neither an ASCII letter, a digit, nor one of `characters`.
-    package static func encode(_ text: String, except characters: String = "-._~") -> String {
-        var encoded = ""
-        for byte in text.utf8 {
-            switch byte {
-            case 0x30...0x39, 0x41...0x5A, 0x61...0x7A:
-                encoded.unicodeScalars.append(.init(byte))
-            case let byte where characters.utf8.contains(byte):
-                encoded.unicodeScalars.append(.init(byte))
-            default:
-                encoded += "%" + byte.hexadecimal(digits: 2).uppercased()
-            }
-        }
-        return encoded
-    }
-}
-
 /// How `Via` names a node that has handed on a request or its answer (RFC 9110 §7.6.3).
 package enum ViaName {
     /// Returns a member's name as a token; characters that no token has are percent-encoded.

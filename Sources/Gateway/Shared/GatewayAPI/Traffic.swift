@@ -10,8 +10,13 @@ package struct TrafficBody: APIBody {
         package var id: String?
         package var requests: Int
         package var errors: Int
-        /// The responses with 4xx; `nil` if an earlier release has relayed some of the requests.
-        package var refused: Int?
+        /// The responses with 4xx.
+        package var refused: Int = 0
+        /// The responses with 3xx except 304, and the clients that left before a response began.
+        ///
+        /// Both are `nil` from 0.9.0.
+        package var redirected: Int?
+        package var abandoned: Int?
         package var perSecond: Double
         /// Until the response begins; `nil` if no response has come.
         package var p50Ms: Double?
@@ -73,12 +78,11 @@ package struct TrafficBody: APIBody {
     package var gateways: [String]
     /// The members that may have proxied more.
     package var notKnown: [String]
-    /// These three are `nil` from an earlier release.
-    package var sites: [Site]?
+    package var sites: [Site] = []
     /// Further members that may have sites, or requests to them, which `sites` lacks.
-    package var sitesNotKnown: [String]?
+    package var sitesNotKnown: [String] = []
     /// The newest first.
-    package var failures: [Failure]?
+    package var failures: [Failure] = []
 
     package init(services: [Row], instances: [Row], gateways: [String], notKnown: [String]) {
         self.services = services

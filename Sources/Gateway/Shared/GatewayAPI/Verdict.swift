@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// What a diagnosis says in one word; the raw value is the field `verdict`.
-package enum Verdict: String, Sendable {
+package enum Verdict: String, Codable, Sendable {
     /// Every promise was seen to hold.
     case well
     /// A promise is broken: there is a finding of severity `error` or `warning`.
@@ -15,19 +15,9 @@ package enum Verdict: String, Sendable {
         self = states.contains(.broken) ? .wrong : states == [.kept] ? .well : .unknown
     }
 
-    /// The verdict about a node of an earlier release, which has no table.
-    ///
-    /// - Parameters:
-    ///   - findings: what was found; notes do not count.
-    ///   - unchecked: what could not be checked, a sentence each.
-    package init(_ findings: [FindingBody], unchecked: [String]) {
-        let isWrong = findings.contains { $0.severity != "note" }
-        self = isWrong ? .wrong : unchecked.isEmpty ? .well : .unknown
-    }
-
-    /// Reads the fields of a response; that of an earlier release has only `ok`.
-    package init(_ verdict: String?, ok: Bool) {
-        self = verdict.map { Verdict(rawValue: $0) ?? .unknown } ?? (ok ? .well : .wrong)
+    /// A verdict of a later release counts as unknown.
+    package init(from decoder: any Decoder) throws {
+        self = Verdict(rawValue: try String(from: decoder)) ?? .unknown
     }
 }
 

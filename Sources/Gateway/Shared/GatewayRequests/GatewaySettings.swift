@@ -10,6 +10,8 @@ import TextForms
 package struct GatewaySettings: Sendable {
     /// How many HTTP threads an API server may have.
     package static let threadRange = 1...64
+    /// The most threads that traffic gets by default.
+    private static let usualThreads: Int = 8
     /// The longest time that a request may wait for news.
     package static let longestWait: Duration = .seconds(300)
 
@@ -39,9 +41,10 @@ package struct GatewaySettings: Sendable {
     /// Where the job queues are served in the protocol of Amazon SQS.
     package var sqs: Listen?
     package var search = ClusterSearch.joinList
-    /// Clients must send one of these as `Authorization: Bearer …`; without tokens everybody may
-    /// ask.
+    /// Clients must send one of these as `Authorization: Bearer …`.
     package var tokens: [BearerToken] = []
+    /// What users of this machine may do without tokens, beside root and the node's own user.
+    package var users: [UInt32: Grant] = [:]
     /// What clients may do, whatever their token permits.
     package var allowed = Set(Permission.allCases)
     /// Accept clients of other machines without a token.
@@ -52,8 +55,8 @@ package struct GatewaySettings: Sendable {
     package var serviceDomains: [String] = []
     /// Pages that may use the API from a browser, besides the node's own.
     package var origins: [WebOrigin] = []
-    /// HTTP threads, 1 to 64.
-    package var threads = 1
+    /// Threads for the API, and as many for traffic, 1 to 64; see `trafficThreads` for `nil`.
+    package var threads: Int?
     package var limits = GatewayLimits()
     /// How long members that died or left are shown.
     package var retention = Retention()
@@ -63,29 +66,39 @@ package struct GatewaySettings: Sendable {
     package var announces = false
     /// Announce there that the node has lanes.
     package var hasLanes = false
-    /// The node's label and use of its keys, for `ForeignViews`.
+    /// The node's label and use of its keys.
     package var envelope = GossipEnvelope()
-    /// The keyring file, if the node uses its keys instead of another one in the setting `key`.
-    package var overridingKeyring: String?
     /// The version of the program, for `GET /self`.
     package var version: String
 
+    /// Threads for visitors, forwards and messages; by default, the API then has one.
+    package var trafficThreads: Int { threads ?? min(Machine.cores, Self.usualThreads) }
+
     package init(version: String) { self.version = version }
 
-    /// Whether the API listens on a unix socket.
-    package var isUnix: Bool { listen.isUnix }
+    /// Whether each client proves who it is, by a token or a certificate.
+    package var knowsClients: Bool { !tokens.isEmpty || identity?.asksForCertificates == true }
+
+    /// Whether the clients of a listener are told apart by their user on this machine.
+    ///
+    /// `insecure` opens only a listener that other machines reach: there, a local user could pose
+    /// as one of them.
+    package func asksForUsers(at listener: Listen) -> Bool {
+        !knowsClients && (!insecure || listener.address?.isLoopback == true)
+    }
 }
 
 extension GatewaySettings.Listen {
-    var isUnix: Bool {
+    /// `nil` for a host that is no IP literal, and for a descriptor that does not listen.
+    fileprivate var address: SocketAddress? {
         switch self {
-        case .tcp: return false
-        case .unix: return true
-        case .passed(let number):
-            if case .unix? = try? ListeningSocket.address(ofPassed: number) { return true }
-            return false
+        case .tcp(let host, let port): SocketAddress(literal: host, port: port)
+        case .unix(let path): .unix(path: path)
+        case .passed(let number): try? ListeningSocket.address(ofPassed: number)
         }
     }
+
+    var isUnix: Bool { if case .unix? = address { true } else { false } }
 }
 
 extension GatewaySettings.Listen: CustomStringConvertible {
@@ -321,6 +334,8 @@ package struct GossipEnvelope: Equatable, Sendable {
     package var label: [UInt8] = []
     /// Whether the node encrypts with its keys, if it has any.
     package var encrypts: Bool = true
+    /// Whether the node drops what is not encrypted.
+    package var verifies: Bool = true
 
     package init() {}
 }

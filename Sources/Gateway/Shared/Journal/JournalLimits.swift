@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import JobQueue
-
 /// What a journal stores, and how much waits for its writer, at most.
 package struct JournalLimits: Equatable, Sendable {
     /// Messages of the inbox, at least 1; `Retention.swift` says what happens at the limit.
@@ -47,8 +45,6 @@ package struct JournalLimits: Equatable, Sendable {
 
     /// Bytes of one job queue that this member serves.
     package var queueBytes: Int = 1 << 30
-    /// Bytes of all jobs, with the copies of other members' queues.
-    package var jobBytes: Int { Holder.storedBytes(forLimit: queueBytes) }
 
     /// Idempotency keys; above it the oldest finished ones are deleted.
     package var keys = 100_000

@@ -233,10 +233,19 @@ package struct JournalOperation<Answer: Sendable>: Sendable {
     /// Whether it stores new messages, which must leave the disk's reserve.
     var isAdding: Bool = false
     /// Whether the transaction must write, also if nothing has changed.
-    var triesDisk: Bool = false
+    package var triesDisk: Bool = false
     /// Below this many bytes, it needs the exact `diskRoom`, and not a quick lower bound.
     var exactRoomBelow: Int = 0
     let body: @Sendable (inout JournalTransaction) throws(StorageFailure) -> Answer
+
+    /// For the rows of jobs, whose operations are in another target.
+    package static func ofJobs(
+        isWriting: Bool,
+        exactRoomBelow: Int,
+        _ body: @escaping @Sendable (inout JournalTransaction) throws(StorageFailure) -> Answer
+    ) -> Self {
+        Self(bytes: 64, isWriting: isWriting, exactRoomBelow: exactRoomBelow, body: body)
+    }
 
     static func writing(
         bytes: Int = 0,
@@ -257,8 +266,8 @@ package struct JournalOperation<Answer: Sendable>: Sendable {
 ///
 /// The operations that follow in the same transaction see its changes. Other readers of the file
 /// see them after the commit.
-struct JournalTransaction {
-    let connection: Connection
+package struct JournalTransaction {
+    package let connection: Connection
     let limits: JournalLimits
     /// Counts how often the journal has been opened.
     ///
@@ -268,9 +277,18 @@ struct JournalTransaction {
     /// See `JournalStore.leastSequence`.
     var leastSequence: UInt64 = 0
     /// Bytes of messages that the disk still takes, besides those that the transaction receives.
-    var diskRoom: Int = .max
+    package var diskRoom: Int = .max
     var damage: DamagedMessages?
 
     /// The journal's time.
-    var now: Int64 { state.clock.time }
+    package var now: Int64 { state.clock.time }
+}
+
+/// What the stored jobs mean for the disk's room.
+extension JournalStore {
+    /// Notes that jobs were refused for lack of room, so that the findings have that.
+    package func noteRefusal(of bytes: Int) { queue.noteRefusal(of: bytes) }
+
+    /// Keeps room for stored jobs to grow.
+    package func promise(bytes: Int) { queue.promisedBytes.store(bytes, ordering: .relaxed) }
 }

@@ -117,6 +117,7 @@ package struct ClusterZone: Sendable {
         var answers: [DNSRecord] = []
         var additional: [DNSRecord] = []
         switch directory[labels] {
+        case .missing where !directory.isComplete: return response.code = .serverFailure
         case .missing: response.code = .noSuchName
         case .addresses where labels.isEmpty: (answers, additional) = top(question.type, directory)
         case .addresses(let addresses): answers = Self.records(addresses, for: question)

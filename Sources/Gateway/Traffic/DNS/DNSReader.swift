@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// Reads the bytes of a DNS message.
 extension DNSMessage {
     /// Questions and records of one message; a reader takes no more.
@@ -8,7 +10,13 @@ extension DNSMessage {
 
     /// Reads a message; time and memory are limited, whatever it says.
     package init(_ bytes: [UInt8]) throws(DNSError) {
-        var reader = DNSReader(bytes: bytes)
+        self = try bytes.withUnsafeBufferPointer { bytes throws(DNSError) in
+            try Self(reading: UnsafeRawBufferPointer(bytes))
+        }
+    }
+
+    private init(reading bytes: UnsafeRawBufferPointer) throws(DNSError) {
+        var reader = ByteCursor(bytes)
         id = try reader.number()
         let flags = try reader.number()
         isResponse = flags & 0x8000 != 0
@@ -29,18 +37,14 @@ extension DNSMessage {
 }
 
 /// Reads the parts of a DNS message.
-private struct DNSReader {
-    let bytes: [UInt8]
-    var offset = 0
-
-    mutating func number() throws(DNSError) -> UInt16 {
-        guard offset + 2 <= bytes.count else { throw .truncated }
-        defer { offset += 2 }
-        return UInt16(bytes[offset]) << 8 | UInt16(bytes[offset + 1])
+extension ByteCursor {
+    fileprivate mutating func number() throws(DNSError) -> UInt16 {
+        guard let number: UInt16 = nextBigEndian() else { throw .truncated }
+        return number
     }
 
     /// Reads a name, which may go on at an earlier place of the message (RFC 1035 §4.1.4).
-    mutating func name() throws(DNSError) -> DNSName {
+    fileprivate mutating func name() throws(DNSError) -> DNSName {
         var labels: [[UInt8]] = []
         var length = 1
         var place = offset
@@ -50,7 +54,7 @@ private struct DNSReader {
             let first = Int(bytes[place])
             switch first {
             case 0:
-                offset = end ?? place + 1
+                self = ByteCursor(bytes, at: end ?? place + 1)
                 return DNSName(labels: labels)
             case 1...DNSName.labelBytes:
                 let next = place + 1 + first
@@ -73,7 +77,7 @@ private struct DNSReader {
         throw .truncated
     }
 
-    mutating func question() throws(DNSError) -> DNSQuestion {
+    fileprivate mutating func question() throws(DNSError) -> DNSQuestion {
         let name = try name()
         let type = DNSType(rawValue: try number())
         let network = try number()
@@ -85,7 +89,7 @@ private struct DNSReader {
         )
     }
 
-    mutating func record() throws(DNSError) -> DNSRecord {
+    fileprivate mutating func record() throws(DNSError) -> DNSRecord {
         let name = try name()
         let type = DNSType(rawValue: try number())
         let network = try number()
@@ -95,7 +99,7 @@ private struct DNSReader {
         let content =
             type == .options ? .options(packetBytes: network) : try content(type, until: end)
         guard offset <= end else { throw .badRecord }
-        offset = end
+        self = ByteCursor(bytes, at: end)
         return DNSRecord(name: name, lifetime: lifetime, content: content)
     }
 

@@ -64,6 +64,8 @@ package struct ZoneDirectory: Sendable {
     private let services: Services
     /// The address at which this server is asked.
     let server: [UInt8]
+    /// False if members may be missing, so that no name is known not to exist.
+    package var isComplete: Bool = true
 
     package init(server: [UInt8], services: @escaping Services) {
         self.server = server

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Findings
+import GatewayACME
+package import GatewayAPI
 package import GatewayCluster
+package import MemberTraits
 package import ServiceRouting
 
 /// What the traffic tells the self-check and the metrics.
@@ -53,6 +56,14 @@ extension TrafficFeature {
         var (sites, found) = await gateways.ownFacts()
         sites.unguarded = services.open(among: found.guarded)
         return (sites, found, services.refused(among: found.publishers))
+    }
+
+    /// The requests of the last minute at all gateways, or at this node alone.
+    package func siteFigures(isLocal: Bool) async
+        -> (worst: StatusBody.Traffic?, unsuccessful: [UnsuccessfulRequests])
+    {
+        let sum: TrafficSum = await figures.sumOfGateways(isLocal: isLocal)
+        return (sum.worstSites, sum.unsuccessful)
     }
 
     /// Has every living gateway check its sites.

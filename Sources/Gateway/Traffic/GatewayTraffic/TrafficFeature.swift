@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Counting
+import GatewayACME
 package import GatewayCluster
 package import GatewayRequests
 package import HTTPServer
@@ -34,6 +35,7 @@ package final class TrafficFeature: NodeFeature {
     let certificates: CertificateDriver
     let expected: ExpectedServices
     let gateways: SiteSurvey
+    let figures: TrafficRoute
     private let forwarder: Forwarder
     private let admission: AccessControl
     private let settings: GatewaySettings
@@ -59,23 +61,22 @@ package final class TrafficFeature: NodeFeature {
         forwarder = Forwarder(beside: requests, sockets: sockets, logger: logger)
         sites = PublicRoute(proxy: requests)
         certificates = CertificateDriver(access, editor, sites, settings.version, logger: logger)
+        sites.challenges.answer(with: certificates.answers)
         expected = ExpectedServices(sites: sites, forwarder: forwarder)
-        gateways = SiteSurvey(sites, access: access)
+        gateways = SiteSurvey(sites, access: access, names: services.siteNames)
+        figures = TrafficRoute(access: access, monitor: monitor, sites: sites)
         all = [
-            monitor, certificates, services, forwarder, expected, gateways,
-            TrafficRoute(access: access, monitor: monitor, sites: sites),
+            monitor, certificates, services, forwarder, expected, gateways, figures,
+            RequestsRoute(access: access, monitor: monitor, admission: admission),
         ]
     }
 
     /// Applications are served here unless they have another origin: a listener or a host name.
-    ///
-    /// The scripts of a page may do with its origin what the browser's user may. An application
-    /// that shares the origin of the API could read the dashboard's token, and use the API.
     package func add(to router: inout Router) {
         for feature in all { feature.add(to: &router) }
         let scope: ProxyRoute.Scope =
             switch settings.proxyPlace {
-            case .api: .all
+            case .api: .besideAPI
             case .host(let name): .host(HostName.canonical(name))
             case .listener(let listener): .elsewhere("\(listener)")
             }
@@ -109,7 +110,7 @@ package final class TrafficFeature: NodeFeature {
         server.offersHTTP2 = { [sites] in sites.offersHTTP2 }
         published.limits.raised(to: gateway.limits).apply(to: &server)
         // A refused visitor holds a descriptor too, until it has its 503.
-        let loops: Int = max(1, gateway.threads * published.listeners.count)
+        let loops: Int = max(1, gateway.trafficThreads * published.listeners.count)
         server.turnedAway = min(server.turnedAway, max(1, Descriptor.limit / 64 / loops))
     }
 
@@ -120,7 +121,12 @@ package final class TrafficFeature: NodeFeature {
     /// What the public listeners serve now.
     package var published: PublicSettings { sites.settings }
 
-    package func publish(_ settings: PublicSettings) { certificates.adopt(settings) }
+    package func publish(_ settings: PublicSettings) {
+        requests.access.record(.maintenance(sites: settings.maintenance.sorted()))
+        let judged = settings.withJudgedFiles
+        certificates.adopt(judged.certificateNeeds) { sites.adopt(judged, ordered: $0) }
+        gateways.updateNames()
+    }
 
     package func adopt(_ settings: ServiceSettings) throws(Problem) {
         var settings: ServiceSettings = settings

@@ -3,6 +3,7 @@
 import Findings
 import GatewayAPI
 import Reactor
+import TextForms
 import Wire
 
 /// What the member tables show together (docs/internals/other-transports.md §4.5).

@@ -2,6 +2,7 @@
 
 import Findings
 import GatewayAPI
+import TextForms
 import Wire
 
 /// Where the programs' states differ: Alertmanager's silences, and dskit's rings.

@@ -3,6 +3,7 @@
 import Findings
 package import GatewayAPI
 package import Reactor
+import TextForms
 import Wire
 
 /// The findings of a survey, and what it leaves unknown; a pure function of the views.

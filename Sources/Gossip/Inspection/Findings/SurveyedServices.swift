@@ -2,6 +2,7 @@
 
 import Findings
 import JSONText
+import MemberTraits
 import Reactor
 import ServiceRouting
 import Wire

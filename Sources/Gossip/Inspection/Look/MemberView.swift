@@ -2,6 +2,7 @@
 
 import Findings
 import MemberAddresses
+import MemberTraits
 package import Reactor
 import Serf
 package import Wire

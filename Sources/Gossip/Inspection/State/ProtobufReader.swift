@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
 import Wire
 
 /// Reads the fields of one protobuf message, without copying
@@ -13,12 +14,11 @@ struct ProtobufReader {
         case bytes(UnsafeRawBufferPointer)
     }
 
-    private let bytes: UnsafeRawBufferPointer
-    private var offset: Int = 0
+    private var cursor: ByteCursor
 
-    init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
+    init(_ bytes: UnsafeRawBufferPointer) { cursor = ByteCursor(bytes) }
 
-    var isAtEnd: Bool { offset == bytes.count }
+    var isAtEnd: Bool { cursor.remaining == 0 }
 
     /// Returns the next field with its number; `nil` at the end of the message.
     mutating func field() throws(StateError) -> (UInt64, Content)? {
@@ -36,16 +36,8 @@ struct ProtobufReader {
     }
 
     mutating func varint() throws(StateError) -> UInt64 {
-        var value: UInt64 = 0
-        var shift: UInt64 = 0
-        while offset < bytes.count, shift < 64 {
-            let byte = bytes[offset]
-            offset += 1
-            value |= UInt64(byte & 0x7F) &<< shift
-            if byte < 0x80 { return value }
-            shift += 7
-        }
-        throw .malformed
+        guard let number = cursor.nextVarint() else { throw .malformed }
+        return number
     }
 
     /// Reads a length as a varint, and that many bytes.
@@ -54,10 +46,8 @@ struct ProtobufReader {
     }
 
     mutating func take(_ count: UInt64) throws(StateError) -> UnsafeRawBufferPointer {
-        guard count <= UInt64(bytes.count - offset) else { throw .malformed }
-        let start = offset
-        offset += Int(count)
-        return UnsafeRawBufferPointer(rebasing: bytes[start..<offset])
+        guard let bytes = cursor.next(Int(clamping: count)) else { throw .malformed }
+        return bytes
     }
 }
 

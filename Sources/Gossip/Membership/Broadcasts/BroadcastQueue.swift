@@ -15,13 +15,6 @@ import Wire
 /// Each broadcast has a place in three arrays, and its ticket names the place. The number of a
 /// submission is never used again (protocol §12.1).
 struct BroadcastQueue: Sendable {
-    /// How often a broadcast was sent, and its number in a `Shorthand`: small enough that a
-    /// simulation of thousands of nodes finds most of them in the cache.
-    private struct Tally {
-        var transmits: UInt32 = 0
-        var number: UInt32 = 0
-    }
-
     /// Broadcasts for one packet that are equally long and were sent equally often.
     private struct Run {
         let length: Int
@@ -32,7 +25,8 @@ struct BroadcastQueue: Sendable {
     /// By place; `nil` if the place is free.
     private var broadcasts: [Broadcast?] = []
     private var tickets: [BroadcastTicket] = []
-    private var tallies: [Tally] = []
+    /// How often each was sent.
+    private var transmits: [Int] = []
     private var freePlaces: [UInt32] = []
     /// Finds places by subject.
     private var index = NameIndex()
@@ -73,12 +67,12 @@ struct BroadcastQueue: Sendable {
         if place == broadcasts.count {
             broadcasts.append(nil)
             tickets.append(BroadcastTicket(number: 0, place: 0))
-            tallies.append(Tally())
+            transmits.append(0)
         }
         let ticket = BroadcastTicket(number: submissions, place: place)
         broadcasts[place] = broadcast
         tickets[place] = ticket
-        tallies[place] = Tally(number: broadcast.number)
+        transmits[place] = 0
         if broadcast.subject != nil {
             let broadcasts = broadcasts
             index.insert(place, hash) { broadcasts[$0]?.subjectHash ?? 0 }
@@ -101,40 +95,17 @@ struct BroadcastQueue: Sendable {
         transmitLimit: Int
     ) -> (messages: [[UInt8]], finished: [Broadcast]) {
         guard !isEmpty else { return ([], []) }
-        let (taken, runs, _) = pop(budget: budget, overhead: overhead, atMost: limit)
+        let (taken, runs) = pop(budget: budget, overhead: overhead, atMost: limit)
         let messages = taken.compactMap { broadcasts[$0.place]?.bytes }
         return (messages, requeue(taken, runs, transmitLimit))
     }
 
-    /// Adds the broadcasts that fit to a packet in shorthand; returns those that have left the
-    /// queue.
-    mutating func take(
-        budget: Int,
-        overhead: Int,
-        atMost limit: Int,
-        transmitLimit: Int,
-        into packet: inout Shorthand
-    ) -> [Broadcast] {
-        guard !isEmpty else { return [] }
-        let (taken, runs, length) = pop(budget: budget, overhead: overhead, atMost: limit)
-        packet.length += length
-        for ticket in taken {
-            let number = tallies[ticket.place].number
-            if number != 0 {
-                packet.append(number)
-            } else if let broadcast = broadcasts[ticket.place] {
-                packet.append(broadcast.bytes)
-            }
-        }
-        return requeue(taken, runs, transmitLimit)
-    }
-
-    /// Takes the tickets of what fits out of the order; `length` includes the overhead.
+    /// Takes the tickets of what fits out of the order.
     private mutating func pop(
         budget: Int,
         overhead: Int,
         atMost limit: Int
-    ) -> (taken: [BroadcastTicket], runs: [Run], length: Int) {
+    ) -> (taken: [BroadcastTicket], runs: [Run]) {
         var taken: [BroadcastTicket] = []
         var runs: [Run] = []
         taken.reserveCapacity(Self.usualMessages)
@@ -155,7 +126,7 @@ struct BroadcastQueue: Sendable {
                 runs.append(Run(length: length, tier: tier, taken: start..<taken.count))
             }
         }
-        return (taken, runs, budget - overhead - free)
+        return (taken, runs)
     }
 
     /// Counts a transmission, and puts the tickets back into the order; removes and returns the
@@ -171,7 +142,7 @@ struct BroadcastQueue: Sendable {
                 finished += taken[run.taken].compactMap { free($0.place) }
                 continue
             }
-            for ticket in taken[run.taken] { tallies[ticket.place].transmits += 1 }
+            for ticket in taken[run.taken] { transmits[ticket.place] += 1 }
             addTiers(upTo: run.tier + 1)
             tiers[run.tier + 1].insert(taken[run.taken], length: run.length)
         }
@@ -201,7 +172,7 @@ struct BroadcastQueue: Sendable {
 
     private mutating func remove(_ place: Int) -> Broadcast? {
         let length = broadcasts[place]?.bytes.count ?? 0
-        tiers[Int(tallies[place].transmits)].remove(tickets[place], length: length)
+        tiers[transmits[place]].remove(tickets[place], length: length)
         return free(place)
     }
 
@@ -234,7 +205,6 @@ struct BroadcastQueue: Sendable {
         for place in broadcasts.indices {
             guard let broadcast = broadcasts[place] else { continue }
             precondition(tickets[place].place == place, "a broadcast is not in its place")
-            precondition(tallies[place].number == broadcast.number, "another number is sent")
             precondition(broadcast.bytes.count >= shortest, "one is shorter than the shortest")
             guard let subject = broadcast.subject else { continue }
             named += 1
@@ -285,12 +255,6 @@ enum Broadcast: Sendable {
     var operation: Operation? {
         guard case .other(let broadcast) = self else { return nil }
         return broadcast.operation
-    }
-
-    /// The number in a `Shorthand`; 0: the message is sent in full.
-    var number: UInt32 {
-        guard case .announcement(let announcement) = self else { return 0 }
-        return announcement.number
     }
 }
 

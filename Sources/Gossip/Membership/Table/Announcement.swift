@@ -5,8 +5,7 @@ package import Wire
 
 /// What a member last said of itself, as values and as the encoded message.
 ///
-/// One immutable object, shared by the table, the broadcast queue and, in a simulation, by all
-/// participants that know it. So a member costs a table only a few words.
+/// One immutable object, shared by the table, its snapshots and the broadcast queue.
 package final class Announcement: Sendable {
     package let alive: Alive
     /// The message as it is gossiped.
@@ -15,12 +14,9 @@ package final class Announcement: Sendable {
     let nameHash: Int
     let ringPosition: UInt64
     package let memo = MetadataMemo()
-    /// Identifies the announcement in packets in shorthand; 0: they carry it in full.
-    package let number: UInt32
 
-    package init(_ alive: Alive, number: UInt32 = 0) {
+    package init(_ alive: Alive) {
         self.alive = alive
-        self.number = number
         encoded = alive.encoded()
         nameHash = alive.node.hashValue
         ringPosition = WatchRing.position(of: alive.node)

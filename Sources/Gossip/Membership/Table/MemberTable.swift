@@ -9,14 +9,12 @@ package import Wire
 struct MemberTable: Sendable {
     private(set) var members: [Member]
     private var index = NameIndex()
-    /// The same members for other threads; a simulation of thousands of tables does without.
+    /// The same members for other threads; `nil` until `share`.
     private var shared: NameMap<Member>?
     /// How many members are in each state.
     private var counts = StateCounts()
     /// Grows with every change.
     private(set) var version: UInt64 = 0
-    /// Grows when a member that was alive changes, and when members are removed.
-    private(set) var revisions: UInt64 = 0
 
     init(local: Member) {
         members = [local]
@@ -58,15 +56,6 @@ struct MemberTable: Sendable {
         }
     }
 
-    /// Whether the table holds this very announcement of a member that is alive: it is not news
-    /// then.
-    func believes(_ announcement: Announcement) -> Bool {
-        let slot = index.slot(announcement.nameHash) {
-            members[$0].announcement === announcement && members[$0].state == .alive
-        }
-        return slot != nil
-    }
-
     subscript(slot: Int) -> Member { members[slot] }
 
     /// The state of the member in a slot, read without touching its announcement.
@@ -89,7 +78,6 @@ struct MemberTable: Sendable {
 
     mutating func update(_ slot: Int, _ change: (inout Member) -> Void) {
         counts[members[slot].state] -= 1
-        if members[slot].state == .alive { revisions += 1 }
         change(&members[slot])
         counts[members[slot].state] += 1
         shared?[members[slot].name] = members[slot]
@@ -117,7 +105,6 @@ struct MemberTable: Sendable {
         counts = StateCounts()
         for member in kept { counts[member.state] += 1 }
         version += 1
-        revisions += 1
         return gone
     }
 
@@ -165,11 +152,6 @@ package struct Member: Sendable {
         self.since = since
         self.incarnation = incarnation
         self.state = state
-    }
-
-    /// Whether the member is alive and no later message has changed its incarnation.
-    var matchesAnnouncement: Bool {
-        state == .alive && announcement.alive.incarnation == incarnation
     }
 
     package var name: MemberName { announcement.alive.node }

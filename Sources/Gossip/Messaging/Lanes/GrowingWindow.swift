@@ -59,10 +59,13 @@ package struct BodyBudget: Equatable, Sendable {
     package init() {}
 
     /// Changes a peer's loan to `bytes`, and returns how many more bytes the peer may borrow.
-    package mutating func change(_ loan: inout Int, to bytes: Int) -> Int {
+    ///
+    /// - `elsewhere`: what the node's other threads have lent.
+    package mutating func change(_ loan: inout Int, to bytes: Int, elsewhere: Int = 0) -> Int {
         lentBytes += bytes - loan
         loan = bytes
         // Half of the rest stays for peers that come later.
-        return max(0, min(Self.shareBytes - bytes, (Self.totalBytes - lentBytes - bytes) / 2))
+        let rest: Int = Self.totalBytes - elsewhere - lentBytes - bytes
+        return max(0, min(Self.shareBytes - bytes, rest / 2))
     }
 }

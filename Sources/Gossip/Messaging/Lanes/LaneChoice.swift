@@ -140,7 +140,7 @@ package struct LaneChoice: Equatable, Sendable {
 /// cluster the tag `pingd=1` (docs/internals/lane-protocol.md §1).
 package struct LaneCapability: Equatable, Sendable {
     /// Arrays and objects within each other; deeper metadata announces nothing.
-    private static let maximumDepth = 16
+    package static let maximumDepth = 16
 
     /// At least 1; the hellos settle which protocol version is used.
     package let version: UInt64

@@ -232,7 +232,7 @@ package struct LaneConnection: ~Copyable, Sendable {
             guard hello.name == lane.peer, hello.peer == lane.name else {
                 return end(.refused(.wrongName), &lane, at: now)
             }
-            // An earlier release does not see the relay, and would take the detour for a link.
+            // A peer that does not see the relay would take the detour for a link.
             guard hello.relay == own.relay else { return end(.refused(.noDetour), &lane, at: now) }
             // Another connection may have opened meanwhile.
             guard lane.dialer.isDialling(id) else {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
 package import Wire
 
 /// The first message of each side on a connection of a lane (docs/internals/lane-protocol.md §2).
@@ -25,15 +26,22 @@ package enum LaneHandshake: Equatable, Sendable {
     ///
     /// Ignores bytes after a hello, which later versions may add.
     package init(_ bytes: [UInt8]) throws(LaneFault) {
-        var reader = HandshakeReader(rest: bytes[...])
+        self = try bytes.withUnsafeBufferPointer { bytes throws(LaneFault) in
+            try Self(reading: UnsafeRawBufferPointer(bytes))
+        }
+    }
+
+    private init(reading bytes: UnsafeRawBufferPointer) throws(LaneFault) {
+        var reader = ByteCursor(bytes)
         let kind: UInt8 = try reader.number()
         if let side = LaneSide(rawValue: kind) {
             self = .hello(try LaneHello(of: side, &reader))
         } else if kind == Self.refusalKind {
             let code = LaneCode(rawValue: try reader.number())
-            _ = try reader.bytes(1)
-            let echo = try reader.bytes(LaneHello.randomBytes)
-            let words = String(decoding: reader.rest.prefix(LaneLimits.wordsBytes), as: UTF8.self)
+            _ = try reader.array(1)
+            let echo = try reader.array(LaneHello.randomBytes)
+            let rest = bytes[reader.offset...].prefix(LaneLimits.wordsBytes)
+            let words = String(decoding: rest, as: UTF8.self)
             self = .refusal(LaneRefusal(code: code, echo: echo, words: words))
         } else {
             throw .openingMalformed(at: 0)
@@ -123,17 +131,17 @@ extension LaneHello {
         return bytes
     }
 
-    fileprivate init(of side: LaneSide, _ reader: inout HandshakeReader) throws(LaneFault) {
+    fileprivate init(of side: LaneSide, _ reader: inout ByteCursor) throws(LaneFault) {
         let lowest: UInt8 = try reader.number()
         let highest: UInt8 = try reader.number()
         guard lowest <= highest else { throw .openingMalformed(at: 1) }
-        _ = try reader.bytes(1)
+        _ = try reader.array(1)
         self.init(
             side: side,
             versions: lowest...highest,
             capabilities: try reader.number(),
-            random: try reader.bytes(Self.randomBytes),
-            echo: try reader.bytes(Self.randomBytes),
+            random: try reader.array(Self.randomBytes),
+            echo: try reader.array(Self.randomBytes),
             key: try reader.number(),
             epoch: try reader.epoch(),
             peerEpoch: try reader.epoch(),
@@ -154,7 +162,7 @@ extension LaneHello {
         capabilities &= ~Self.relayBit
         guard epoch != .none, accepted <= received, received < Self.greatestNumber,
             (1...Self.greatestNumber).contains(first)
-        else { throw .openingMalformed(at: reader.rest.startIndex) }
+        else { throw .openingMalformed(at: reader.offset) }
     }
 }
 
@@ -168,30 +176,29 @@ struct LaneHellos: Equatable, Sendable {
 }
 
 /// Reads the fields of a handshake message.
-private struct HandshakeReader {
-    private(set) var rest: ArraySlice<UInt8>
-
-    mutating func bytes(_ count: Int) throws(LaneFault) -> [UInt8] {
-        guard rest.count >= count else { throw .openingMalformed(at: rest.startIndex) }
-        defer { rest = rest.dropFirst(count) }
-        return [UInt8](rest.prefix(count))
+extension ByteCursor {
+    fileprivate mutating func array(_ count: Int) throws(LaneFault) -> [UInt8] {
+        guard let taken = next(count) else { throw .openingMalformed(at: offset) }
+        return [UInt8](taken)
     }
 
-    /// Reads a big-endian number.
-    mutating func number<Number: FixedWidthInteger>() throws(LaneFault) -> Number {
-        try bytes(Number.bitWidth / 8).withUnsafeBytes { $0.bigEndian() }
+    fileprivate mutating func number<Number: FixedWidthInteger & BitwiseCopyable>()
+        throws(LaneFault) -> Number
+    {
+        guard let number: Number = nextBigEndian() else { throw .openingMalformed(at: offset) }
+        return number
     }
 
-    mutating func count() throws(LaneFault) -> Int { Int(try number() as UInt32) }
+    fileprivate mutating func count() throws(LaneFault) -> Int { Int(try number() as UInt32) }
 
-    mutating func epoch() throws(LaneFault) -> LaneEpoch {
+    fileprivate mutating func epoch() throws(LaneFault) -> LaneEpoch {
         LaneEpoch(high: try number(), low: try number()) ?? .none
     }
 
-    mutating func name() throws(LaneFault) -> MemberName {
-        let start = rest.startIndex
+    fileprivate mutating func name() throws(LaneFault) -> MemberName {
+        let start = offset
         let count = Int(try number() as UInt8)
-        guard let text = String(validating: try bytes(count), as: UTF8.self), !text.isEmpty else {
+        guard let text = String(validating: try array(count), as: UTF8.self), !text.isEmpty else {
             throw .openingMalformed(at: start)
         }
         return MemberName(text)

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// Reads the msgpack formats that any version of memberlist accepts (protocol §3).
 ///
 /// memberlist's messages and Serf's are read with it.
@@ -252,21 +254,8 @@ extension ByteCursor {
     }
 }
 
-/// Reads untrusted bytes, and checks the bounds of each access.
-///
-/// The cursor does not own the bytes and must not outlive them.
-struct ByteCursor {
-    let bytes: UnsafeRawBufferPointer
-    private(set) var offset: Int
-
-    init(_ bytes: UnsafeRawBufferPointer, at offset: Int = 0) {
-        precondition(offset >= 0 && offset <= bytes.count, "no offset \(offset) in \(bytes.count)")
-        self.bytes = bytes
-        self.offset = offset
-    }
-
-    var remaining: Int { bytes.count - offset }
-
+/// The reads of a cursor, with the errors of this format.
+extension ByteCursor {
     /// The error for a value that begins at `start`.
     func unexpectedFormat(at start: Int) -> DecodeError {
         guard start >= 0, start < bytes.count else { return .truncated(at: start) }
@@ -274,25 +263,20 @@ struct ByteCursor {
     }
 
     mutating func byte() throws(DecodeError) -> UInt8 {
-        guard offset < bytes.count else { throw .truncated(at: offset) }
-        defer { offset += 1 }
-        return bytes[offset]
+        guard let byte = nextByte() else { throw .truncated(at: offset) }
+        return byte
     }
 
-    /// Reads an unsigned integer, the most significant byte first.
-    mutating func bigEndian<Integer: FixedWidthInteger & UnsignedInteger & BitwiseCopyable>(
-        _: Integer.Type
-    ) throws(DecodeError) -> Integer {
-        guard remaining >= MemoryLayout<Integer>.size else { throw .truncated(at: offset) }
-        defer { offset += MemoryLayout<Integer>.size }
-        return Integer(bigEndian: bytes.loadUnaligned(fromByteOffset: offset, as: Integer.self))
+    mutating func bigEndian<Integer: FixedWidthInteger & BitwiseCopyable>(_: Integer.Type)
+        throws(DecodeError) -> Integer
+    {
+        guard let number: Integer = nextBigEndian() else { throw .truncated(at: offset) }
+        return number
     }
 
-    /// Returns the next `count` bytes without copying them.
     mutating func take(_ count: Int) throws(DecodeError) -> UnsafeRawBufferPointer {
-        guard count >= 0, count <= remaining else { throw .truncated(at: offset) }
-        defer { offset += count }
-        return UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + count])
+        guard let taken = next(count) else { throw .truncated(at: offset) }
+        return taken
     }
 }
 

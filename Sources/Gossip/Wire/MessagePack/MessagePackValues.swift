@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// Values that memberlist's own messages do not have, and Serf's do
 /// (docs/internals/serf-protocol.md §3).
 extension MessagePackReader {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// A structure of protocol §4: a map of named fields, or an array in declaration order.
 ///
 /// No known peer sends the array.

@@ -142,7 +142,7 @@ struct BodyDecoder: Equatable, Sendable {
     ) throws(HTTPFault) -> Int {
         var size = 0
         var index = line.lowerBound
-        while index < line.upperBound, let digit = ASCII.hexDigit(bytes[index]) {
+        while index < line.upperBound, let digit = bytes[index].hexDigit {
             guard size <= Int.max >> 4 else { throw .badRequest(.chunkSize) }
             size = size << 4 | Int(digit)
             index += 1

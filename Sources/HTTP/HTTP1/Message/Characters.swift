@@ -31,17 +31,6 @@ package enum ASCII {
         return value < 10 ? Int(value) : nil
     }
 
-    /// The value of a hexadecimal digit.
-    @inline(__always)
-    package static func hexDigit(_ byte: UInt8) -> UInt8? {
-        switch byte {
-        case 0x30...0x39: byte - 0x30
-        case 0x41...0x46: byte - 0x41 + 10
-        case 0x61...0x66: byte - 0x61 + 10
-        default: nil
-        }
-    }
-
     // Numbers, which become static data: tables computed from strings would be initialised lazily,
     // with a check at each use. `CharacterTableTests` compares them with the characters.
     static let tokens = CharacterTable(low: 0x03FF_6CFA_0000_0000, high: 0x57FF_FFFF_C7FF_FFFE)
@@ -259,7 +248,7 @@ extension Span<UInt8> {
         return hash
     }
 
-    func equalsIgnoringCase(_ other: borrowing Span<UInt8>) -> Bool {
+    package func equalsIgnoringCase(_ other: borrowing Span<UInt8>) -> Bool {
         guard count == other.count else { return false }
         for index in indices
         where self[index] != other[index]

@@ -80,7 +80,7 @@ package struct FieldCategories: BitwiseCopyable, Hashable, Sendable {
             (.trailerList | .ofHeads, ["trailer"]),
             (.answered, ["expect", "http2-settings"]),
             (.ofNodes | .ofHeads, ["pingd-"]),
-            (.betweenNodes, ["pingd-login", "pingd-prefix", "pingd-timeout"]),
+            (.betweenNodes, ["pingd-compress", "pingd-login", "pingd-prefix", "pingd-timeout"]),
             (.revealing, ["via", "alt-svc"]),
             // CGI would make the variable `HTTP_PROXY` of it.
             (.forged, ["proxy"]),

@@ -155,3 +155,14 @@ struct FieldName: Hashable, Sendable {
         return .none
     }
 }
+
+/// A name without a `FieldToken` that is looked up once, and then added to many heads.
+package struct PreparedName: Sendable {
+    let text: StaticString
+    let meaning: FieldName
+
+    package init(_ text: StaticString) {
+        self.text = text
+        meaning = text.withBytes { FieldName($0) }
+    }
+}

@@ -138,12 +138,16 @@ extension HeaderFields {
 
     /// The elements of a list with commas, over all its fields, trimmed and in lower case.
     package func elements(of token: FieldToken) -> [String] {
+        guard contains(token) else { return [] }
         var elements: [String] = []
+        elements.reserveCapacity(4)
         let span: Span<UInt8> = storage.span
         for entry in entries where entry.token == token {
             var start: Int = entry.value.lowerBound
             while let element = span.nextListElement(from: &start, to: entry.value.upperBound) {
-                if !element.isEmpty { elements.append(string(element).lowercased()) }
+                guard !element.isEmpty else { continue }
+                let isLower: Bool = element.allSatisfy { !(0x41...0x5A ~= span[$0]) }
+                elements.append(isLower ? string(element) : string(element).lowercased())
             }
         }
         return elements

@@ -3,7 +3,7 @@
 /// Decides which fields of a client reach an application.
 ///
 /// An application believes what comes from its own node. The client's node filters at every
-/// listener. The instance's node filters again, because the other may be an older pingd.
+/// listener. The instance's node filters again, so that it need not trust the other.
 /// `UpgradeOffer` guards the third way in, beside the head and the trailers.
 extension Head {
     /// The head as an intermediary passes it on, before the listener's filters.
@@ -64,14 +64,18 @@ extension HeaderFields {
 
     /// Leaves out each spelling of these names, which are in the form of `canonical`.
     package mutating func remove(spellingsOf names: Set<[UInt8]>) {
-        if !names.isEmpty { removeEntries { names.contains($0.folded($1)) } }
+        // A bit for each length spares most names their folding and hashing.
+        let lengths: UInt64 = names.reduce(0) { $0 | 1 &<< UInt64($1.count) }
+        guard lengths != 0 else { return }
+        removeEntries {
+            lengths & 1 &<< UInt64($1.name.count) != 0 && names.contains($0.folded($1))
+        }
     }
 
     /// The fields with these names, byte for byte.
     package func only(_ names: [String]) -> HeaderFields {
-        let wanted = Set<[UInt8]>(names.map { $0.utf8.map(ASCII.lowercased) })
         var kept = HeaderFields()
-        for entry in entries where wanted.contains(storage[entry.name].map(ASCII.lowercased)) {
+        for entry in entries where names.contains(where: { has(entry, $0) }) {
             kept.append(
                 name: storage.span.extracting(entry.name),
                 value: storage.span.extracting(entry.value)

@@ -179,6 +179,10 @@ package struct Head: Sendable {
         fields.string(Int(start)..<Int(end))
     }
 
+    package func withTarget(_ body: (borrowing Span<UInt8>) -> Void) {
+        body(fields.storage.span.extracting(targetRange))
+    }
+
     package var targetHash: UInt64 {
         fields.storage.span.extracting(targetRange).hash
     }
@@ -187,7 +191,7 @@ package struct Head: Sendable {
     private func originForm(of parsed: RequestTarget) -> String {
         guard !parsed.isWholeServer else { return "*" }
         let text: [String] = fields.storage[targetRange].map {
-            $0 < 0x80 ? String(Unicode.Scalar($0)) : "%" + String($0, radix: 16, uppercase: true)
+            $0 < 0x80 ? String(Unicode.Scalar($0)) : PercentEncoding.escape($0)
         }
         return (parsed.path.isEmpty ? "/" : "") + text.joined()
     }

@@ -284,8 +284,8 @@ struct RequestTarget: Equatable, Sendable {
                 isLoose = true
             } else if byte == UInt8(ascii: "%"), !isLoose {
                 isLoose =
-                    index + 2 >= bytes.count || ASCII.hexDigit(bytes[index + 1]) == nil
-                    || ASCII.hexDigit(bytes[index + 2]) == nil
+                    index + 2 >= bytes.count || bytes[index + 1].hexDigit == nil
+                    || bytes[index + 2].hexDigit == nil
             }
         }
         return isLoose

@@ -20,11 +20,7 @@ extension HeaderFields {
 
     package func contains(_ name: String) -> Bool { index(of: name) != nil }
 
-    /// Compares lengths first, because most searches find nothing.
-    private func index(of name: String) -> Int? {
-        let length: Int = name.utf8.count
-        return entries.firstIndex { $0.nameLength == length && has($0, name) }
-    }
+    private func index(of name: String) -> Int? { entries.firstIndex { has($0, name) } }
 
     package mutating func append(_ token: FieldToken, _ value: String) {
         value.withBytes { append(token, bytes: $0) }
@@ -42,6 +38,10 @@ extension HeaderFields {
 
     package mutating func append(_ name: String, _ value: String) {
         name.withBytes { name in value.withBytes { append(name: name, value: $0) } }
+    }
+
+    package mutating func append(_ name: PreparedName, _ value: borrowing Span<UInt8>) {
+        name.text.withBytes { append(name.meaning, $0, value) }
     }
 
     package mutating func append(name: borrowing Span<UInt8>, value: borrowing Span<UInt8>) {
@@ -162,8 +162,11 @@ extension HeaderFields {
 
     func string(_ range: Range<Int>) -> String { storage.span.string(range) }
 
-    private func has(_ entry: Entry, _ name: String) -> Bool {
-        name.withBytes { storage.span.extracting(entry.name).equalsIgnoringCase($0) }
+    /// Compares lengths first, because most searches find nothing.
+    @inline(__always)
+    func has(_ entry: Entry, _ name: String) -> Bool {
+        entry.nameLength == name.utf8.count
+            && name.withBytes { storage.span.extracting(entry.name).equalsIgnoringCase($0) }
     }
 }
 

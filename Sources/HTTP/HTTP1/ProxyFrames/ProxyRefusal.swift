@@ -33,7 +33,7 @@ package struct ProxyRefusal: Error, Equatable, Sendable {
 
         /// How the sentence of a refusal ends on the wire, where there is no field for the cause.
         ///
-        /// Releases up to 0.4.0 reject a further code, and read these very endings.
+        /// 0.9.0 rejects a further code, and reads these very endings.
         fileprivate var ending: String {
             switch self {
             case .responseBegun: " "
@@ -45,12 +45,6 @@ package struct ProxyRefusal: Error, Equatable, Sendable {
     }
 
     package static let sentenceBytes = 1_024
-
-    /// How releases up to 0.4.0 begin the sentences of responses that they refuse.
-    private static let releasedBeginnings: [String] = [
-        "The application's response is malformed (",
-        "The headers of the application's response are too large;",
-    ]
 
     package let code: Code
     /// The explanation for people, of at most `sentenceBytes`.
@@ -79,11 +73,10 @@ package struct ProxyRefusal: Error, Equatable, Sendable {
         let marked: Cause? = [.responseBegun, .member, .method, .path].first {
             $0.code == code && bytes.reversed().starts(with: $0.ending.utf8.reversed())
         }
-        let isReleased: Bool = Self.releasedBeginnings.contains { bytes.starts(with: $0.utf8) }
         self.init(
             code,
             String(decoding: bytes.dropLast(marked == .responseBegun ? 1 : 0), as: UTF8.self),
-            cause: marked ?? (isReleased ? .responseBegun : nil)
+            cause: marked
         )
     }
 

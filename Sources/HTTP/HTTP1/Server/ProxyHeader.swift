@@ -138,7 +138,7 @@ package struct ProxyHeader: Equatable, Sendable {
             if isLast, part.endIndex == text.endIndex, let address = ipv4(part) {
                 return groups + [UInt64(address >> 16), UInt64(address & 0xFFFF)]
             }
-            let digits: [UInt8] = part.compactMap(ASCII.hexDigit)
+            let digits: [UInt8] = part.compactMap(\.hexDigit)
             guard digits.count == part.count, (1...4).contains(digits.count) else { return nil }
             groups.append(digits.reduce(0) { $0 << 4 | UInt64($1) })
         }

@@ -172,6 +172,23 @@ extension ServerConnection {
         }
     }
 
+    /// The same, but `write` first gets the unsent bytes and the piece; only the rest is copied.
+    package mutating func send(
+        _ content: borrowing Span<UInt8>,
+        at now: Instant,
+        by write: (borrowing Span<UInt8>, borrowing Span<UInt8>) -> Int?
+    ) {
+        guard takesDirectContent, content.count <= contentLeft else {
+            return send(content, at: now)
+        }
+        beginWrite(at: now)
+        let count: Int = write(output.span.extracting(written...), content) ?? 0
+        let earlier: Int = min(count, unsentCount)
+        if earlier > 0 { _ = sent(earlier, at: now) }
+        if count > earlier { passedOn(count - earlier, at: now) }
+        send(content.extracting(droppingFirst: count - earlier), at: now)
+    }
+
     /// Whether the content has a length and no framing, so that the driver may write it itself.
     package var takesDirectContent: Bool {
         guard phase == .streaming, case .known = outgoing.framing else { return false }
@@ -179,7 +196,7 @@ extension ServerConnection {
     }
 
     /// The bytes that a stated length still lacks.
-    package var contentLeft: Int { if case .known(let left) = outgoing.framing { left } else { 0 } }
+    private var contentLeft: Int { if case .known(let left) = outgoing.framing { left } else { 0 } }
 
     /// The driver has written `count` bytes of content, while nothing was unsent.
     package mutating func passedOn(_ count: Int, at now: Instant) {

@@ -22,9 +22,9 @@ final class HTTP2Session: ServedConnection, DeadlineHandler, TurnHandler {
     }
 
     /// Bytes of frames that are made ahead of the socket; a new response waits behind them.
-    private static let outputBytes: Int = 32 << 10
+    private static var outputBytes: Int { ResponseMemory.shared.isPlenty ? 96 << 10 : 32 << 10 }
     /// Most such batches in one turn.
-    private static let batchesPerTurn: Int = 8
+    private static let batchesPerTurn: Int = 4
     /// How long the second GOAWAY waits for a round trip.
     private static let roundTripLimit: Duration = .seconds(2)
     /// The same, and the time to linger, while the server ends.

@@ -13,6 +13,8 @@ import TextForms
 final class HTTP2Stream: Client {
     /// An upload waits behind the others of its connection for at most this times `bodyProgress`.
     private static let longestQueueing: Int = 20
+    /// Smaller pieces are counted only at the end of the turn, with all of their connection.
+    private static let countedBytes: Int = 8 << 10
 
     /// All that belongs to one request, so that nothing of it can reach the next.
     private struct State {
@@ -289,6 +291,9 @@ final class HTTP2Stream: Client {
     private func send(_ content: borrowing Span<UInt8>) {
         if state.unsent == 0 { state.lastSent = now }
         state.unsent += content.count
+        if content.count > Self.countedBytes {
+            server.slowReaders.add(content.count, for: session.socket.id, at: now)
+        }
         connection.write(content, on: state.id)
     }
 

@@ -61,6 +61,9 @@ package struct Request: Sendable {
     /// The common names of the client's certificate; empty without a certificate.
     package var clientNames: [String] { dispatch?.clientNames ?? [] }
 
+    /// See `ServerSettings.asksForUsers`.
+    package var user: LocalUser { dispatch?.user ?? .unknown }
+
     /// Notes that this request needs the rights of `group` beside those of its route.
     ///
     /// `Server.readmit()` ends the request if its client loses them. The need may depend only on

@@ -6,6 +6,8 @@ import Synchronization
 
 /// The statistics that all loops of a server count together, for `GET /self` and `GET /metrics`.
 final class ServerCounters: Sendable {
+    /// See `HTTPLimits.arrivingBytes`.
+    let arrivingBytes = Atomic<Int>(0)
     // Atomic, because each connection or request changes them.
     let connections = Counter()
     let accepted = Counter()
@@ -81,6 +83,8 @@ package struct ServerStatistics: Equatable, Sendable {
     package var timeouts = 0
     /// Connections closed because the client did not take its responses.
     package var writeStalls = 0
+    /// Connections closed because all waiting responses together took too much memory.
+    package var cutForMemory: Int = 0
     /// Connections closed because no request arrived.
     package var idleTimeouts = 0
     /// Connections closed because the rest of a body, whose request had its response already, was
@@ -108,7 +112,7 @@ package struct ServerStatistics: Equatable, Sendable {
             \.connectionsRefusedForAddress, \.acceptFailures, \.handshakeFailures, \.requests,
             \.timeouts, \.writeStalls, \.idleTimeouts, \.bodiesCutOff, \.pipelinesHeld, \.parked,
             \.streams, \.proxyHeadersMalformed, \.proxyHeadersLate, \.http2Connections,
-            \.http2StreamsRefused,
+            \.http2StreamsRefused, \.cutForMemory,
         ]
         for number in numbers { self[keyPath: number] += other[keyPath: number] }
         responsesByClass = zip(responsesByClass, other.responsesByClass).map { $0 + $1 }
@@ -143,6 +147,7 @@ extension ServerStatistics {
             series: [
                 .init("idle", named: "http-idle-timeouts") { $0.idleTimeouts },
                 .init("write-stall", named: "http-write-stalls") { $0.writeStalls },
+                .init("memory", named: .cutForMemory) { $0.cutForMemory },
                 .init("unread-body", named: "http-bodies-cut-off") { $0.bodiesCutOff },
             ]
         ),
@@ -211,5 +216,6 @@ extension ServerStatistics {
 extension CountName {
     package static let connectionsRefused: Self = "http-connections-refused"
     package static let connectionsRefusedForAddress: Self = "http-connections-refused-for-address"
+    package static let cutForMemory: Self = "http-connections-cut-for-memory"
     package static let acceptFailures: Self = "http-accept-failures"
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTP1
+import TextForms
 
 /// The pattern of a route's path, such as `/members/{name}`.
 struct PathPattern: Equatable, Sendable {
@@ -121,19 +122,11 @@ enum PercentDecoding {
         }
         var bytes: [UInt8] = []
         bytes.reserveCapacity(raw.count)
-        var rest = raw[...]
-        while let byte = rest.popFirst() {
-            switch byte {
-            case percent:
-                guard let high = rest.popFirst().flatMap(ASCII.hexDigit),
-                    let low = rest.popFirst().flatMap(ASCII.hexDigit)
-                else { return nil }
-                bytes.append(high << 4 | low)
-            case plus where plusIsSpace:
-                bytes.append(UInt8(ascii: " "))
-            default:
-                bytes.append(byte)
-            }
+        var decoder = PercentDecoder(Array(raw))
+        while let (byte, spelling) = decoder.next() {
+            guard spelling != .malformed else { return nil }
+            let isSpace = plusIsSpace && byte == plus && spelling == .plain
+            bytes.append(isSpace ? UInt8(ascii: " ") : byte)
         }
         return String(validating: bytes, as: UTF8.self)
     }

@@ -29,13 +29,15 @@ final class RoutedRequest: Sendable {
     let fieldChange: Router.FieldChange?
     /// The common names of the client's certificate.
     let clientNames: [String]
+    let user: LocalUser
     /// The group of the route; `nil` if no handler was found.
     let group: RouteGroup?
     /// See `Request.require`.
     private let furtherGroups = Mutex<Set<RouteGroup>>([])
 
-    init(_ head: Head, router: Router, clientNames: [String] = []) {
+    init(_ head: Head, router: Router, clientNames: [String] = [], user: LocalUser = .unknown) {
         self.head = head
+        self.user = user
         self.clientNames = clientNames
         requestID = RequestIDGenerator.accepted(head.fields[.requestID])
         fieldChange = router.fieldChange(head.fields)
@@ -65,7 +67,8 @@ final class RoutedRequest: Sendable {
             path: decoded,
             fields: head.fields,
             group: match.group,
-            clientNames: clientNames
+            clientNames: clientNames,
+            user: user
         )
         if let refusal = router.admission(info) {
             step = .respond(refusal)
@@ -95,7 +98,8 @@ final class RoutedRequest: Sendable {
                 path: path,
                 fields: head.fields,
                 group: group,
-                clientNames: clientNames
+                clientNames: clientNames,
+                user: user
             )
             info.client = client
             if let refusal = router.admission(info) { return refusal }
@@ -131,6 +135,8 @@ package struct RequestHeadInfo: Sendable {
     package let group: RouteGroup?
     /// The common names of the client's certificate; empty without a certificate.
     package let clientNames: [String]
+    /// See `ServerSettings.asksForUsers`.
+    package let user: LocalUser
     /// The client's address; only for an open request that is judged again.
     package var client: SocketAddress?
 
@@ -139,8 +145,10 @@ package struct RequestHeadInfo: Sendable {
         path: String,
         fields: HeaderFields,
         group: RouteGroup?,
-        clientNames: [String] = []
+        clientNames: [String] = [],
+        user: LocalUser = .unknown
     ) {
+        self.user = user
         self.method = method
         self.path = path
         self.fields = fields
@@ -169,10 +177,14 @@ struct RecentHeads {
     /// Bytes of the largest head that is kept.
     private static let largest = 1024
 
-    /// The request whose head is at the start of `bytes`, if it was admitted under the same rules.
-    func first(of bytes: borrowing Span<UInt8>, admissionVersion: UInt64) -> RoutedRequest? {
+    /// The request whose head is at the start of `bytes`, if it was admitted for the same user
+    /// under the same rules.
+    func first(of bytes: borrowing Span<UInt8>, from user: LocalUser, admissionVersion: UInt64)
+        -> RoutedRequest?
+    {
         entries.first {
-            $0.admissionVersion == admissionVersion && $0.dispatch.head.begins(bytes)
+            $0.admissionVersion == admissionVersion && $0.dispatch.user == user
+                && $0.dispatch.head.begins(bytes)
         }?.dispatch
     }
 

@@ -35,8 +35,8 @@ package struct Router: Sendable {
 
     /// Refuses a request, or answers it itself, by returning a response, before its body is read.
     ///
-    /// The result may depend only on the head and on `admissionVersion`: a repeated head is not
-    /// judged again. An open request is, at `Server.readmit()`.
+    /// The result may depend only on the head, its user and `admissionVersion`: a repeated head is
+    /// not judged again. An open request is, at `Server.readmit()`.
     package var admission: @Sendable (RequestHeadInfo) -> Response? = { _ in nil }
 
     /// Returns another number after each change of the rules that `admission` applies.
@@ -269,7 +269,9 @@ struct RouteMatch {
 package enum RouteGroup: Sendable {
     /// For supervisors and load balancers: open to all clients.
     case open
-    /// Shows something and changes nothing.
+    /// Shows the state of the cluster, without a payload, and changes nothing.
+    case status
+    /// Shows payloads, or makes the cluster work for its response.
     case read
     /// Sends messages to other members.
     case send

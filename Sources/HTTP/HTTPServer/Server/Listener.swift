@@ -5,11 +5,16 @@ import Glibc
 package import Reactor
 import Synchronization
 
-/// Accepts the connections of one `ServerLoop`.
+/// Accepts the connections of a server on its first loop, and deals them out among all its loops.
+///
+/// If all loops watched one socket, as they must with one that systemd keeps, each connection would
+/// wake them all, and the quickest would get most of a burst.
 final class Listener: ReadinessHandler {
     private let socket: ListeningSocket
     private let loop: EventLoop
     private unowned let server: ServerLoop
+    /// The server's other loops.
+    private let others: [ServerMailbox]
     private var isPaused = false
     private var isHeld: Bool = false
     private var isClosed = false
@@ -21,9 +26,12 @@ final class Listener: ReadinessHandler {
     /// The pause after a failed accept, which mostly means that descriptors have run out.
     private static let pause = Duration.milliseconds(100)
 
-    init(_ socket: consuming ListeningSocket, loop: EventLoop, server: ServerLoop) throws(Errno) {
+    init(_ socket: consuming ListeningSocket, of server: ServerLoop, beside others: [ServerMailbox])
+        throws(Errno)
+    {
         self.socket = socket
-        self.loop = loop
+        self.others = others
+        loop = server.loop
         self.server = server
         try loop.register(self.socket.number, for: .read, handler: self)
     }
@@ -32,7 +40,7 @@ final class Listener: ReadinessHandler {
         for _ in 0..<Self.batch where !isHeld {
             do throws(Errno) {
                 guard let stream = try socket.accept() else { return }
-                server.accept(stream)
+                deal(stream)
             } catch {
                 server.acceptFailed(error)
                 rest()
@@ -46,11 +54,18 @@ final class Listener: ReadinessHandler {
         for _ in 0..<Self.waitingLimit {
             do throws(Errno) {
                 guard let stream = try socket.accept() else { return }
-                server.accept(stream)
+                deal(stream)
             } catch {
                 return server.acceptFailed(error)
             }
         }
+    }
+
+    /// Gives a connection to the loop that has the fewest; among equals, that spares a hand-over.
+    private func deal(_ stream: consuming StreamSocket) {
+        guard let other = others.min(by: { $0.load < $1.load }), other.load < server.mailbox.load
+        else { return server.accept(stream) }
+        other.deal(Handover(stream))
     }
 
     /// Leaves new connections in the socket, or accepts them again.
@@ -86,22 +101,6 @@ final class Listener: ReadinessHandler {
     }
 }
 
-/// Carries a listening socket, which cannot be copied, to its thread.
-final class ListenerHandover: Sendable {
-    let address: SocketAddress
-    private let socket: Mutex<ListeningSocket?>
-
-    init(_ socket: consuming sending ListeningSocket) {
-        address = socket.address
-        self.socket = Mutex(consume socket)
-    }
-
-    /// Returns the socket at the first call.
-    func take() -> ListeningSocket? {
-        socket.withLock { $0.take() }
-    }
-}
-
 /// The address on which a server listens.
 package enum ListenAddress: Hashable, Sendable {
     /// `host` is an IP literal without brackets; with port 0 the system chooses one.
@@ -124,61 +123,36 @@ extension ListenAddress {
         }
     }
 
-    /// Returns a socket for each of `count` loops, which share one socket if `store` keeps it.
-    func bind(count: Int, in store: ListenerStore) throws(ServerStartError) -> [ListenerHandover] {
-        guard let place else { return try bind(count: count) }
+    /// Binds a new socket, unless `store` has one from a former process.
+    func bind(in store: ListenerStore) throws(ServerStartError) -> ListeningSocket {
+        guard let place else { return try bind() }
         if store.keepsSockets, store.number(at: place) == nil, place.isFixed {
-            if let socket = try bind(count: 1)[0].take() { store.keep(socket.number, at: place) }
+            let socket: ListeningSocket = try bind()
+            store.keep(socket.number, at: place)
         }
-        return try (store.number(at: place).map(Self.passed) ?? self).bind(count: count)
+        return try (store.number(at: place).map(Self.passed) ?? self).bind()
     }
 
-    /// Binds a socket for each of `count` loops; a new unix socket is for the first loop alone.
-    private func bind(count: Int) throws(ServerStartError) -> [ListenerHandover] {
+    private func bind() throws(ServerStartError) -> ListeningSocket {
+        let address: SocketAddress
         switch self {
         case .passed(let number):
-            return try (0..<count).map { (_) throws(ServerStartError) in
-                do throws(Errno) {
-                    return ListenerHandover(try .sharing(number))
-                } catch {
-                    throw .system(address: "descriptor \(number)", error)
-                }
+            do { return try .sharing(number) } catch {
+                throw .system(address: "descriptor \(number)", error)
             }
         case .unix(let path):
             guard Self.unixPathBytes.contains(path.utf8.count), !path.utf8.contains(0) else {
                 throw .unixPathInvalid(path)
             }
             try UnixSocketFile.clear(path)
-            return [ListenerHandover(try Self.socket(.unix(path: path), isShared: false))]
+            address = .unix(path: path)
         case .tcp(let host, let port):
-            guard let address = SocketAddress(literal: host, port: port) else {
+            guard let literal = SocketAddress(literal: host, port: port) else {
                 throw .notAnAddress(host)
             }
-            guard count > 1 else {
-                return [ListenerHandover(try Self.socket(address, isShared: false))]
-            }
-            // A shared port could belong to another program already.
-            let bound: SocketAddress
-            do throws(Errno) {
-                bound = try ListeningSocket.unusedAddress(address)
-            } catch {
-                throw ServerStartError(error, address)
-            }
-            return try (0..<count).map { (_) throws(ServerStartError) in
-                ListenerHandover(try Self.socket(bound, isShared: true))
-            }
+            address = literal
         }
-    }
-
-    private static func socket(
-        _ address: SocketAddress,
-        isShared: Bool
-    ) throws(ServerStartError) -> ListeningSocket {
-        do throws(Errno) {
-            return try ListeningSocket.bind(to: address, reusePort: isShared)
-        } catch {
-            throw ServerStartError(error, address)
-        }
+        do { return try .bind(to: address) } catch { throw ServerStartError(error, address) }
     }
 }
 

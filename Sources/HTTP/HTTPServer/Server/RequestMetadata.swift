@@ -10,7 +10,7 @@ struct RequestMetadata {
     /// The `X-Request-Id` of the response.
     let id: String
     /// `nil` unless requests are logged.
-    var log: RequestLog?
+    var log: DebugRecord?
     /// `nil` for a refused connection, which has no request.
     var measured: RequestCounter.Measured?
     /// `nil` for a refused connection, for a malformed request, and for the sole handler's.
@@ -38,7 +38,7 @@ struct RequestMetadata {
 /// Logs one request at level debug.
 ///
 /// The line has neither the query nor fields, because they may hold secrets.
-final class RequestLog {
+final class DebugRecord {
     private let head: Head
     private let began: Instant
 
@@ -106,7 +106,7 @@ extension ServerLoop {
         counters.requests.increment()
         return RequestMetadata(
             id: request.requestID ?? requestIDs.next(),
-            log: logsRequests ? RequestLog(request.head) : nil,
+            log: logsRequests ? DebugRecord(request.head) : nil,
             measured: requestCounter.begin(request.route, request.head.method, at: loop.now),
             request: request
         )
@@ -116,7 +116,7 @@ extension ServerLoop {
         counters.requests.increment()
         return RequestMetadata(
             id: RequestIDGenerator.accepted(head.fields[.requestID]) ?? requestIDs.next(),
-            log: logsRequests ? RequestLog(head) : nil,
+            log: logsRequests ? DebugRecord(head) : nil,
             measured: requestCounter.begin(sole.route, head.method, at: loop.now),
             unrouted: head
         )

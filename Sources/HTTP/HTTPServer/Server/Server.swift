@@ -16,7 +16,8 @@ package final class Server: Sendable {
     package let boundAddress: String
 
     private let context: ServerContext
-    private let loops: [ServerMailbox]
+    /// The first has the listener.
+    let loops: [ServerMailbox]
     private let socketFile: UnixSocketFile?
 
     private init(
@@ -39,9 +40,10 @@ package final class Server: Sendable {
     ) throws(ServerStartError) -> Server {
         let count = settings.loops.isEmpty ? max(1, settings.threads) : settings.loops.count
         let context = ServerContext(settings, router: router, logger: logger)
-        let sockets = try settings.address.bind(count: count, in: settings.store)
+        let socket: ListeningSocket = try settings.address.bind(in: settings.store)
+        let address: String = socket.address.description
         var loops: [ServerMailbox] = []
-        for (index, socket) in sockets.enumerated() {
+        for index in 0..<count {
             do throws(Errno) {
                 let remote: LoopRemote =
                     if settings.loops.isEmpty {
@@ -51,9 +53,10 @@ package final class Server: Sendable {
                     }
                 let mailbox = ServerMailbox(on: remote)
                 remote.post { loop in
-                    let server = ServerLoop(loop, context: context, mailbox: mailbox)
-                    HostedServers.add(server, to: loop)
-                    if let socket = socket.take() { server.listen(on: socket) }
+                    HostedServers.add(
+                        ServerLoop(loop, context: context, mailbox: mailbox),
+                        to: loop
+                    )
                 }
                 loops.append(mailbox)
             } catch {
@@ -61,10 +64,13 @@ package final class Server: Sendable {
                 throw .system(address: "\(settings.address)", error)
             }
         }
+        loops[0].post { [handover = Handover(socket), others = Array(loops.dropFirst())] in
+            if let socket = handover.take() { $0.listen(on: socket, beside: others) }
+        }
         var socketFile: UnixSocketFile?
         if case .unix(let path) = settings.address { socketFile = UnixSocketFile(boundAt: path) }
         return Server(
-            boundAddress: sockets[0].address.description,
+            boundAddress: address,
             context: context,
             loops: loops,
             socketFile: socketFile
@@ -173,7 +179,9 @@ package final class Server: Sendable {
 
     /// Begins a shutdown without waiting for its end; a later `grace` can only shorten it.
     package func beginShutdown(grace: Duration) {
-        for loop in loops { loop.post { $0.finish(grace: grace) } }
+        // The others end later, since the first loop may still deal connections out to them.
+        let later = FinishOnRelease(Array(loops.dropFirst()), grace: grace)
+        loops[0].post { server in withExtendedLifetime(later) { server.finish(grace: grace) } }
     }
 
     /// How long after `closeAfterResponses` a request may come on an open connection.
@@ -223,6 +231,16 @@ package final class Server: Sendable {
     }
 }
 
+/// Ends some loops of a server when the last job that holds it has run, or was dropped.
+private final class FinishOnRelease: Sendable {
+    private let loops: [ServerMailbox]
+    private let grace: Duration
+
+    init(_ loops: [ServerMailbox], grace: Duration) { (self.loops, self.grace) = (loops, grace) }
+
+    deinit { for loop in loops { loop.post { [grace] in $0.finish(grace: grace) } } }
+}
+
 /// The objects that all loops of one server share.
 struct ServerContext: Sendable {
     let settings: ServerSettings
@@ -269,6 +287,8 @@ package struct ServerSettings: Sendable {
     package var address: ListenAddress
     /// The certificate of a server that speaks TLS.
     package var identity: ServerIdentity?
+    /// Whether to ask the kernel once for each connection which user has opened it.
+    package var asksForUsers: Bool = false
     /// Threads that serve connections, at least 1; each has its own loop.
     package var threads = 1
     /// Loops that have other work too, in place of `threads`; they go on after the server.

@@ -5,6 +5,9 @@ import Reactor
 
 /// Parked requests and streams, which wait until their topic is woken.
 extension ServerLoop {
+    /// Sessions that are offered a topic's work before all others are.
+    private static let firstWorkers: Int = 4
+
     /// Has `session` looked at each time `topic` is woken, until `stopWaiting`.
     ///
     /// Call this before the first look: a change after that look then wakes the session.
@@ -26,9 +29,16 @@ extension ServerLoop {
         return waiters
     }
 
-    /// Looks at all sessions that wait on `topic`.
+    /// Looks at the sessions that wait on `topic`: at all, or until its work is taken.
     func wake(_ topic: Topic) {
-        waiters(for: topic).isWoken = true
+        let waiters: TopicWaiters = waiters(for: topic)
+        if let hasWork = topic.hasWork {
+            for session in Array(waiters.beginRound().prefix(Self.firstWorkers)) where hasWork() {
+                session.look(isHeartbeat: false)
+            }
+            guard hasWork() else { return }
+        }
+        waiters.isWoken = true
         if !isRoundScheduled { continueRound() }
     }
 

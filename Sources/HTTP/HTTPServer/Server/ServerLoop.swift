@@ -7,7 +7,7 @@ import Logging
 import Reactor
 import TLS
 
-/// Serves the listener and the connections of one thread.
+/// Serves the connections of one thread, and on the first thread also the listener.
 final class ServerLoop {
     let loop: EventLoop
     let context: ServerContext
@@ -16,8 +16,6 @@ final class ServerLoop {
     /// The buffer into which streams write each piece.
     var content: [UInt8] = []
     var buffers = ConnectionBuffers()
-    /// See `HTTPLimits.arrivingBytes`.
-    var arrivingBytes: Int = 0
     let requestIDs: RequestIDGenerator
     let requestCounter: RequestCounter
     /// The limits of new connections.
@@ -25,6 +23,7 @@ final class ServerLoop {
     /// Most connections of all loops together.
     private var connections: Int
     private var recentHeads = RecentHeads()
+    private let users: UserLookup?
     private let admissionVersion: @Sendable () -> UInt64
     private var levelEnd: Instant = .origin
     private var isDebugging = false
@@ -71,6 +70,7 @@ final class ServerLoop {
         self.context = context
         self.mailbox = mailbox
         counters = context.counters
+        users = context.settings.asksForUsers ? UserLookup() : nil
         sole = context.router.sole
         admissionVersion = context.router.admissionVersion
         requestCounter = RequestCounter(routes: context.router.routeNames.count)
@@ -88,18 +88,20 @@ final class ServerLoop {
     /// Routes a head that is not among the recent ones.
     func dispatch(_ head: Head, from socket: ClientSocket) -> RoutedRequest {
         guard socket.certificate == nil else {
-            return RoutedRequest(head, router: router, clientNames: socket.certificate?.names ?? [])
+            let names: [String] = socket.certificate?.names ?? []
+            return RoutedRequest(head, router: router, clientNames: names, user: socket.user)
         }
         // Read first: if the rules change during admission, the head is admitted again next time.
         let version = admissionVersion()
-        let dispatch = RoutedRequest(head, router: router)
+        let dispatch = RoutedRequest(head, router: router, user: socket.user)
         recentHeads.keep(dispatch, admissionVersion: version)
         return dispatch
     }
 
     /// The request whose head is at the start of `bytes`, if it is among the recent ones.
-    func recentHead(of bytes: borrowing Span<UInt8>) -> RoutedRequest? {
-        sole == nil ? recentHeads.first(of: bytes, admissionVersion: admissionVersion()) : nil
+    func recentHead(of bytes: borrowing Span<UInt8>, from user: LocalUser) -> RoutedRequest? {
+        guard sole == nil else { return nil }
+        return recentHeads.first(of: bytes, from: user, admissionVersion: admissionVersion())
     }
 
     /// Whether each request is logged; reading the log level is slow, so it holds for 10 ms.
@@ -113,9 +115,9 @@ final class ServerLoop {
 
     var date: HTTPDate { clock.date(at: loop.now) }
 
-    func listen(on socket: consuming ListeningSocket) {
+    func listen(on socket: consuming ListeningSocket, beside others: [ServerMailbox]) {
         do throws(Errno) {
-            listener = try Listener(socket, loop: loop, server: self)
+            listener = try Listener(socket, of: self, beside: others)
         } catch {
             context.logger.error("cannot accept connections", metadata: ["error": "\(error)"])
         }
@@ -151,6 +153,7 @@ final class ServerLoop {
         lastSession += 1
         let id = SessionID(number: lastSession)
         let socket = ClientSocket(id, stream, on: loop, isTurnedAway: refusal != nil)
+        if let users { socket.user = users.user(of: socket.stream) }
         do throws(Errno) {
             guard let identity = context.identity?.value else {
                 let session = Session(socket, server: self)
@@ -171,6 +174,7 @@ final class ServerLoop {
     private func add(_ connection: any ServedConnection) throws(Errno) {
         try connection.socket.register(connection)
         keep(connection)
+        mailbox.noteConnections(count)
         crowd.grow(to: count)
         if connection.socket.isTurnedAway {
             turnedAway += 1
@@ -208,10 +212,14 @@ final class ServerLoop {
 
     /// Notes what a connection holds, and ends stalled ones if all hold too much together.
     func note(held bytes: Int, for id: SessionID, lastWrite: Instant) {
-        for id in slowReaders.note(bytes, for: id, lastWrite: lastWrite) {
-            counters.count { $0.writeStalls += 1 }
+        let whole: Int = bytes > 0 ? bytes + SlowReaders.connectionBytes : 0
+        let evicted: [SessionID] = slowReaders.note(whole, for: id, lastWrite: lastWrite)
+        for id in evicted {
+            counters.count { $0.cutForMemory += 1 }
             connection(id)?.close(.notReading)
         }
+        // Another thread may take their part of the budget, and cannot use this one's heap.
+        if !evicted.isEmpty { CrowdMemory.giveBack() }
     }
 
     /// The reason to refuse a new connection; otherwise counts it for its address.
@@ -249,6 +257,7 @@ final class ServerLoop {
             context.quota.release(socket.peer)
         }
         slowReaders.remove(socket.id)
+        mailbox.noteConnections(count)
         crowd.shrink(to: count)
         stopIfDone()
     }

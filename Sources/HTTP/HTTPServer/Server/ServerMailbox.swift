@@ -12,6 +12,9 @@ final class ServerMailbox: Sendable {
 
     let remote: LoopRemote
     let waitCounts = WaitCounts()
+    private let open = Atomic<Int>(0)
+    /// Connections that are on their way to the loop.
+    private let dealt = Atomic<Int>(0)
     private let ending = Mutex(Ending())
 
     init(on remote: LoopRemote) {
@@ -27,6 +30,19 @@ final class ServerMailbox: Sendable {
     /// Runs `job` on the loop, unless the server has ended.
     func post(_ job: @escaping @Sendable (ServerLoop) -> Void) {
         remote.post { self.server(on: $0).map(job) }
+    }
+
+    /// The connections that the loop has, or is about to get.
+    var load: Int { open.load(ordering: .relaxed) + dealt.load(ordering: .relaxed) }
+
+    func noteConnections(_ count: Int) { open.store(count, ordering: .relaxed) }
+
+    func deal(_ connection: Handover<StreamSocket>) {
+        dealt.add(1, ordering: .relaxed)
+        post { [self] server in
+            if let stream = connection.take() { server.accept(stream) }
+            dealt.subtract(1, ordering: .relaxed)
+        }
     }
 
     var hasEnded: Bool { ending.withLock(\.hasEnded) }

@@ -13,7 +13,10 @@ package final class Topic: Sendable {
     /// One for each loop on which a session has ever waited for this topic.
     private let handles = Mutex<[TopicHandle]>([])
 
-    package init() {}
+    /// `nil` unless the news is work that only one session takes; says whether any is left.
+    let hasWork: (@Sendable () -> Bool)?
+
+    package init(hasWork: (@Sendable () -> Bool)? = nil) { self.hasWork = hasWork }
 
     /// Has all parked requests and streams on this topic check for news; any thread may call this.
     ///

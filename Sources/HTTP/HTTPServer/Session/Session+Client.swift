@@ -70,15 +70,11 @@ extension Session: Client, TurnHandler {
         guard exchange?.hasBegun == true, beginCall() else { return }
         exchange?.progress(at: now)
         exchange?.unsent += content.count
-        var sent: Int = 0
-        // A large piece is not copied if the socket takes it; a failure shows at the next write.
-        if content.count >= Splicer.leastBytes, content.count < connection.contentLeft,
-            directSocket != nil
-        {
-            sent = content.withUnsafeBytes { socket.write($0, .init(start: nil, count: 0)) } ?? 0
-            passed(sent)
-        }
-        connection.send(content.extracting(droppingFirst: sent), at: now)
+        guard content.count >= Splicer.leastBytes, !socket.isSecure,
+            connection.unsentCount < Splicer.leastBytes
+        else { return connection.send(content, at: now) }
+        // A failure shows at the next write.
+        connection.send(content, at: now, by: write)
     }
 
     func passed(_ count: Int) {

@@ -3,6 +3,7 @@
 import Determinism
 import HTTP1
 import Reactor
+import Synchronization
 import TLS
 
 /// One connection of the server with HTTP/1.1: its state, and its current request.
@@ -20,7 +21,7 @@ final class Session: ServedConnection, DeadlineHandler {
     private var dispatch: RoutedRequest?
     /// What that body counts towards `HTTPLimits.arrivingBytes`.
     private var arrivingBytes: Int = 0 {
-        didSet { server.arrivingBytes += arrivingBytes - oldValue }
+        didSet { server.counters.arrivingBytes.add(arrivingBytes - oldValue, ordering: .relaxed) }
     }
     // At most one of the next three, which belong to the current request, is set.
     private(set) var pending: PendingReply?
@@ -91,7 +92,7 @@ final class Session: ServedConnection, DeadlineHandler {
     func close(_ departure: ClientEnd) {
         guard !isClosed else { return }
         isClosed = true
-        arrivingBytes = 0
+        if arrivingBytes > 0 { arrivingBytes = 0 }
         if connection.endsWithClose { socket.stream.resetAtClose(connection.closeWouldHideLoss) }
         socket.close(isOrderly: !connection.closeWouldHideLoss)
         takeBack(isReset: true)
@@ -147,7 +148,8 @@ final class Session: ServedConnection, DeadlineHandler {
 
     private func receive(_ bytes: borrowing Span<UInt8>) {
         // A head that was admitted for one certificate may be refused to another.
-        guard socket.certificate == nil, let known = server.recentHead(of: bytes) else {
+        guard socket.certificate == nil, let known = server.recentHead(of: bytes, from: socket.user)
+        else {
             connection.borrow(from: &server.buffers)
             return pump(connection.receive(bytes, in: server.spareFields.take(), at: now))
         }
@@ -187,7 +189,7 @@ final class Session: ServedConnection, DeadlineHandler {
     }
 
     /// - Returns: the number of written bytes; `nil` if the socket is broken.
-    private func write(_ first: borrowing Span<UInt8>, _ second: borrowing Span<UInt8>) -> Int? {
+    func write(_ first: borrowing Span<UInt8>, _ second: borrowing Span<UInt8>) -> Int? {
         let count: Int? = first.withUnsafeBytes { first in
             second.withUnsafeBytes { socket.write(first, $0) }
         }
@@ -278,7 +280,8 @@ final class Session: ServedConnection, DeadlineHandler {
         let limits: HTTPLimits = server.limits.values
         let bytes: Int = if case .bytes(let count) = length { count } else { limits.bodyBytes }
         guard bytes > 64 << 10, bytes <= limits.bodyBytes else { return true }
-        guard bytes <= limits.arrivingBytes - server.arrivingBytes else { return false }
+        let taken: Int = server.counters.arrivingBytes.load(ordering: .relaxed)
+        guard bytes <= limits.arrivingBytes - taken else { return false }
         arrivingBytes = bytes
         return true
     }

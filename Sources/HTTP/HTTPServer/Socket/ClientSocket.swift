@@ -37,6 +37,8 @@ final class ClientSocket {
     var tls: TLSStream?
     /// `nil` unless the client has shown a certificate.
     var certificate: ClientCertificate?
+    /// See `ServerSettings.asksForUsers`.
+    var user: LocalUser = .unknown
     private var timer: (id: TimerID, instant: Instant)?
     /// Whether the connection was accepted only to refuse it with a response.
     let isTurnedAway: Bool

@@ -2,7 +2,8 @@
 
 // Members that call each other's methods, and hear that their messages have arrived. A node serves
 // `upper`, for texts, and `total`, for bodies of any length; to each member that joins it sends a
-// message that it wants confirmed, and then calls both. In two terminals:
+// message that it wants confirmed, and then calls both. In two terminals,
+// each with the same key of `pingctl keys generate` in PINGD_KEY:
 //
 //     swift run calling-node alice 7946
 //     swift run calling-node bob 7947 127.0.0.1:7946
@@ -10,6 +11,7 @@
 // A pingd may be one of them, and call too: pingctl rpc alice upper --text quiet
 
 import Dispatch
+import FoundationEssentials
 import Glibc
 import Logging
 import Memberlist
@@ -24,6 +26,9 @@ struct CallingNode {
         }
         let interrupts = await catchInterrupts()
         var settings = NodeSettings(name: arguments[1])
+        // The key of the cluster, in base64. Without one, the node does not start.
+        let key = ProcessInfo.processInfo.environment["PINGD_KEY"] ?? ""
+        if let bytes = Data(base64Encoded: key), !bytes.isEmpty { settings.keys = [Array(bytes)] }
         settings.bindAddress = "127.0.0.1"
         settings.bindPort = port
         settings.lanes = true

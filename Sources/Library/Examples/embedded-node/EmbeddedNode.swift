@@ -2,7 +2,8 @@
 
 // A member of a memberlist cluster inside a program of your own. It prints who comes and goes,
 // greets everybody who joins with a message over a stream, answers greetings, and leaves on
-// Ctrl-C so that the others see it as gone and not as dead. In two terminals:
+// Ctrl-C so that the others see it as gone and not as dead. In two terminals,
+// each with the same key of `pingctl keys generate` in PINGD_KEY:
 //
 //     swift run embedded-node alice 7946
 //     swift run embedded-node bob 7947 127.0.0.1:7946
@@ -10,6 +11,7 @@
 // A Go program built on memberlist, or a pingd, may be the other one.
 
 import Dispatch
+import FoundationEssentials
 import Glibc
 import Logging
 import Memberlist
@@ -24,6 +26,9 @@ struct EmbeddedNode {
         }
         let interrupts = await catchInterrupts()
         var settings = NodeSettings(name: arguments[1])
+        // The key of the cluster, in base64. Without one, the node does not start.
+        let key = ProcessInfo.processInfo.environment["PINGD_KEY"] ?? ""
+        if let bytes = Data(base64Encoded: key), !bytes.isEmpty { settings.keys = [Array(bytes)] }
         settings.bindAddress = "127.0.0.1"
         settings.bindPort = port
         let node = try await Node.start(settings, logger: Logger(label: "embedded-node"))

@@ -3,8 +3,10 @@
 // pingd's ping/pong demo with the library: it pings the cluster once, and answers every ping with
 // a pong. Beside a pingd that runs with `--bind 127.0.0.1:7946 --ping 3s`:
 //
+//     export PINGD_KEY=$(pingctl invite | cut -d@ -f1)
 //     swift run ping-pong bob 7947 127.0.0.1:7946
 
+import FoundationEssentials
 import Glibc
 import Logging
 import Memberlist
@@ -23,6 +25,9 @@ struct PingPong {
             exit(64)
         }
         var settings = NodeSettings(name: arguments[1])
+        // The key of the cluster, in base64. Without one, the node does not start.
+        let key = ProcessInfo.processInfo.environment["PINGD_KEY"] ?? ""
+        if let bytes = Data(base64Encoded: key), !bytes.isEmpty { settings.keys = [Array(bytes)] }
         (settings.bindAddress, settings.bindPort) = ("127.0.0.1", port)
         try await Node.run(settings) { node in
             let balls = node.messages(of: Ball.self)

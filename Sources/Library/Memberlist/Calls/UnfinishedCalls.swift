@@ -45,9 +45,8 @@ extension Node {
 
     /// Takes no new calls, and waits until the calls that are under way have ended.
     ///
-    /// Call this before ``leave(timeout:)``: members of the first release end their lane to a node
-    /// that has left, and with it the calls on the lane. From now on the node is not ready, and the
-    /// callers of its methods get `busy`.
+    /// Call this before ``leave(timeout:)``, so that no call ends with the node. From now on the
+    /// node is not ready, and the callers of its methods get `busy`.
     ///
     /// - Parameter limit: the longest time to wait.
     package func finishCalls(within limit: Duration) async {

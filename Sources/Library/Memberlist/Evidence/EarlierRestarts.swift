@@ -32,7 +32,7 @@ final class EarlierRestarts {
     func awaitedUntil(_ name: MemberName) -> Instant? { awaited[name]?.until }
 
     /// Awaits a member that has ended, unless it has retired, has no lanes, or ended long ago.
-    func add(_ member: Membership.Member) {
+    func add(_ member: Membership.Member, isRemembered: Bool = false) {
         let name: MemberName = member.name
         let end: Instant =
             min(member.since, node.loop.now) + node.inspect { $0.directory }.restartTime
@@ -41,6 +41,7 @@ final class EarlierRestarts {
             member.state == .dead || MemberEnding.isStop(leavingWith: member.metadata)
         else { return }
         awaited[name] = (member, end)
+        if isRemembered { node.keyHolders.remember(member) }
         noteChange()
         node.loop.schedule(at: end) { [weak self] in self?.giveUp(name) }
     }
@@ -66,7 +67,8 @@ final class EarlierRestarts {
                 incarnation: alive.incarnation,
                 state: member.state == .left ? .left : .dead,
                 since: node.wallClock.instant(atUnixMilliseconds: member.sinceUnixMilliseconds)
-            )
+            ),
+            isRemembered: true
         )
     }
 

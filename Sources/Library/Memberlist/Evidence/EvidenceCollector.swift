@@ -104,7 +104,7 @@ final class EvidenceCollector {
         case .encryption: contact = .otherKey
         // Without keys, the version of an encrypted packet looks like the type of a ping.
         case .malformed(.ping, _), .malformed(.indirectPing, _):
-            guard node.keyring.isEmpty else { return }
+            guard node.acceptsPlaintext else { return }
             contact = .otherKey
         default: return
         }

@@ -64,42 +64,28 @@ enum JoinAddressError: Error, Equatable {
     }
 }
 
-/// Looks up host names with the system's resolver, which blocks, on a thread of its own.
-///
-/// memberlist first sends a query of type ANY over TCP (protocol §15.2). Servers answer that type
-/// with little since RFC 8482, so this resolver leaves it out.
-final class Resolver: Sendable {
-    private let thread: LoopRemote
-
-    init() throws(Errno) {
-        thread = try LoopThread.start(name: "memberlist-dns") { _ in }
-    }
-
-    /// Looks up `host`, and calls `completion` on the resolver's thread.
+extension Resolver {
+    /// Looks up a join address, and calls `completion` on another thread.
+    ///
+    /// memberlist first sends a query of type ANY over TCP (protocol §15.2). Servers answer that
+    /// type with little since RFC 8482, so this leaves it out.
     func resolve(
-        _ host: String,
-        port: UInt16,
+        _ address: JoinAddress,
         _ completion: @escaping @Sendable (Result<[SocketAddress], ResolutionError>) -> Void
     ) {
-        let accepted = thread.post { _ in
-            do throws(HostLookup.Failure) {
-                completion(.success(try HostLookup.addresses(of: host, port: port)))
-            } catch {
-                let sentence = "cannot look up \(host): \(error.description)"
-                let isUnknown = error.isUnknownName
-                completion(.failure(ResolutionError(sentence: sentence, isUnknownName: isUnknown)))
-            }
+        resolve(address.host, port: address.port) { [host = address.host] answer in
+            completion(
+                answer.mapError {
+                    let sentence = "cannot look up \(host): \($0.description)"
+                    return ResolutionError(sentence: sentence, isUnknownName: $0.isUnknownName)
+                }
+            )
         }
-        if !accepted { completion(.failure(.resolverEnded)) }
     }
-
-    func stop() { thread.post { $0.stop() } }
 }
 
 /// Why a host name could not be looked up.
 struct ResolutionError: Error, Equatable {
-    static let resolverEnded = Self(sentence: "the resolver has stopped", isUnknownName: false)
-
     /// For the operator, without a full stop.
     let sentence: String
     /// Whether the name does not exist or has no address.

@@ -121,6 +121,9 @@ enum JoinAdvice {
     /// Advice for a stream that has failed; `isConnected` says that the request was written.
     static func forFailure(_ failure: StreamFailure, isConnected: Bool) -> String? {
         switch failure {
+        case .malformed(.encryption(.noKeyFits)):
+            "run pingctl invite at a member, and pass its line to pingctl join - or PINGD_JOIN"
+        case .malformed(.unencrypted): "to join it all the same, start with --gossip-insecure"
         case .notAccepted: "to watch its cluster without joining, use --observe"
         case .closedBeforeReply, .lost(.connectionReset):
             "if it is Loki, Mimir or Tempo, use --observe instead of --join"

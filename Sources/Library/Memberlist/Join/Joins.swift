@@ -64,7 +64,6 @@ final class Joins {
 
     func shutDown() {
         for stream in Array(dials.keys) { streamEnded(stream, .failure(.stopped)) }
-        resolver.stop()
     }
 
     /// Joins through each of `addresses`, and reports on each after `timeout` at the latest.
@@ -114,7 +113,7 @@ final class Joins {
         let lookup = lastLookup
         lookups[lookup] = attempt
         let remote = node.loop.remote
-        resolver.resolve(address.host, port: address.port) { result in
+        resolver.resolve(address) { result in
             remote.postToNode { $0.joins.lookupEnded(lookup, text, result) }
         }
     }

@@ -129,6 +129,7 @@ extension LanePool {
         counts.opened += 1
         socket?.prove()
         peer.isRefused = false
+        node.tellGossip { $0.keyHolders.laneOpened(with: name) }
         if socket?.isRelayed == true {
             counts.detours += 1
         } else {

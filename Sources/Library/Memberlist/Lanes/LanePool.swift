@@ -5,6 +5,7 @@ import Glibc
 import Membership
 import Messaging
 import Reactor
+import Synchronization
 import Wire
 
 /// The lanes of one traffic thread, one for each member; the limits hold for each thread.
@@ -45,7 +46,7 @@ final class LanePool {
     var choice: LaneChoice
     private(set) lazy var detours = LaneDetours(self)
     private(set) lazy var relay = LaneRelay(self)
-    var budget = BodyBudget()
+    private(set) var budget = BodyBudget()
     var counts = LaneCounts()
     /// False once the node leaves arriving messages unconfirmed, for its next process.
     var takesMessages: Bool = true
@@ -75,6 +76,14 @@ final class LanePool {
 
     var copiesUnderWay: Int {
         peers.values.reduce(0) { $0 + $1.messages.count }
+    }
+
+    /// See `BodyBudget.change`; all traffic threads share that budget.
+    func change(_ loan: inout Int, to bytes: Int) -> Int {
+        let threads: TrafficThreads = node.threads
+        let elsewhere: Int = threads.lentBytes.load(ordering: .relaxed) - budget.lentBytes
+        if bytes != loan { threads.lentBytes.add(bytes - loan, ordering: .relaxed) }
+        return budget.change(&loan, to: bytes, elsewhere: elsewhere)
     }
 
     // MARK: Turns

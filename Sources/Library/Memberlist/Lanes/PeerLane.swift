@@ -167,7 +167,7 @@ final class PeerLane: DeadlineHandler {
     /// Call this before and after anything that can grow a window.
     func updateLoan() {
         let borrowed: Int = isDropped ? 0 : lane.borrowedBytes
-        lane.borrowLimit = borrowed + pool.budget.change(&loan, to: borrowed + bufferedBytes)
+        lane.borrowLimit = borrowed + pool.change(&loan, to: borrowed + bufferedBytes)
     }
 
     /// Sets the timer for the earliest deadline of the lane and its connections.

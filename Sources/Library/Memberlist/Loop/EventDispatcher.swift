@@ -59,9 +59,11 @@ final class EventDispatcher {
             node.joins.memberJoined(at: member.endpoint)
             node.absent.memberJoined(member.name)
             node.restarts.memberJoined(member.name)
+            node.keyHolders.follow(member, isNew: true)
             node.lanes.tell(of: member.name) { $0.lanes.memberChanged(member) }
             publish(MemberEvent.joined, member, "member joined")
         case .updated(let member):
+            node.keyHolders.follow(member, isNew: false)
             node.lanes.tell(of: member.name) { $0.lanes.memberChanged(member) }
             publish(MemberEvent.updated, member, "member updated")
         case .suspected(let member): publish(MemberEvent.suspected, member, "member suspected")
@@ -76,6 +78,7 @@ final class EventDispatcher {
             publish(MemberEvent.left, member, "member left")
         case .reaped(let name):
             node.absent.memberReaped(name)
+            node.keyHolders.remove(name)
             node.evidence.forget(name)
             node.lanes.tell(of: name) { $0.lanes.memberRemoved(name) }
             node.published.latestProbes.remove(name.text)
@@ -85,6 +88,11 @@ final class EventDispatcher {
             node.logger.info("member given up", metadata: ["name": "\(name)"])
         case .conflict(let existing, let claimant): reportConflict(existing, claimant)
         }
+    }
+
+    /// Reports that `KeyHolders` has shown or hidden a member's tags.
+    func reportShownAnew(_ member: Membership.Member) {
+        publish(MemberEvent.updated, member, "member updated")
     }
 
     /// Reports that a member which was taken for dead has left: its intent came late, or an

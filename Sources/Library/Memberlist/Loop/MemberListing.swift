@@ -12,6 +12,7 @@ struct MemberListing {
     struct Context: Equatable {
         let clock: Instant
         let zones: UInt64
+        var keyHolders: UInt64 = 0
     }
 
     private var source = NameMap<Membership.Member>()

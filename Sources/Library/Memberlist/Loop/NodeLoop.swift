@@ -27,7 +27,7 @@ final class NodeLoop {
     let logger: Logger
     let startedAt: Instant
     private let sockets: NodeSockets
-    private let resolver: Resolver
+    private let resolver = Resolver()
     private let threads: TrafficThreads
 
     var participant: Participant
@@ -62,6 +62,8 @@ final class NodeLoop {
     private(set) lazy var restarts = EarlierRestarts(self)
     private(set) lazy var links = LinkMeter(self)
     private(set) lazy var tester = LinkTester(self)
+    private(set) lazy var keyChecks = KeyChecks(self, resolver: resolver)
+    private(set) lazy var keyHolders = KeyHolders(self)
     private(set) lazy var dispatcher = EventDispatcher(self)
 
     private var isFlushScheduled = false
@@ -76,13 +78,11 @@ final class NodeLoop {
         settings: NodeSettings,
         delegate: (any NodeDelegate)?,
         keyring: Keyring,
-        resolver: Resolver,
         sockets: NodeSockets,
         logger: Logger
     ) {
         self.loop = loop
         self.settings = settings
-        self.resolver = resolver
         self.logger = logger
         self.keyring = keyring
         self.delegate = delegate
@@ -102,7 +102,8 @@ final class NodeLoop {
         framing = Framing(settings, keyring, protocolVersion: membership.protocolVersion)
         membership.reportsProbes = true
         // A label or a key keeps other clusters out already.
-        membership.checksDeadAddresses = settings.label.isEmpty && keyring.isEmpty
+        membership.checksDeadAddresses =
+            settings.label.isEmpty && (keyring.isEmpty || !settings.verifyIncoming)
         membership.reportsEvidence = delegate != nil
         membership.packetOverhead = framing.packetEncoder.overhead
         participant = Participant(
@@ -133,7 +134,7 @@ final class NodeLoop {
 
     /// Announces the node, listens on its sockets, and starts to join.
     func begin() throws(Errno) {
-        logKeys()
+        logEncryption()
         sockets.warnOfBridge(settings, in: logger)
         serf.begin()
         run(participant.start(at: loop.now))
@@ -161,6 +162,7 @@ final class NodeLoop {
         tables.shutDown()
         inbound.shutDown()
         checks.shutDown()
+        keyChecks.shutDown()
         joins.shutDown()
         packets.shutDown()
         departure.end(with: .failure(.stopped))
@@ -251,7 +253,7 @@ final class NodeLoop {
     /// A member as users see it.
     func shown(_ member: Membership.Member) -> Member {
         Member(
-            member,
+            keyHolders.shown(member),
             clock: wallClock,
             address: zones.text(of: member.endpoint),
             hasLeft: serf.hasLeft(member),
@@ -277,7 +279,11 @@ final class NodeLoop {
         guard tableVersion != publishedTableVersion else { return }
         publishedTableVersion = tableVersion
         wallClock.follow(.present)
-        let context = MemberListing.Context(clock: wallClock.now, zones: zones.version)
+        let context = MemberListing.Context(
+            clock: wallClock.now,
+            zones: zones.version,
+            keyHolders: keyHolders.version
+        )
         let table: NameMap<Membership.Member> = restarts.directory.byName
         let endings: UInt64 = versionBase &+ inspect { $0.awaitedVersion }
         let members = listing.members(of: table, in: context, endings: endings, show: shown)
@@ -376,22 +382,4 @@ final class NodeLoop {
         )
         return .success(())
     }
-
-    /// Logs the IDs of the keys; without a key, warns if the advertised address is public, as
-    /// memberlist does (protocol §14).
-    private func logKeys() {
-        guard !keyring.isEmpty else {
-            guard let address = advertised.socketAddress, !AdvertisedAddress.isPrivate(address)
-            else { return }
-            logger.warning(
-                "gossip is not encrypted, and the advertised address is public",
-                metadata: ["address": "\(address)"]
-            )
-            return
-        }
-        logger.info("gossip is encrypted", metadata: ["keys": "\(keyIDs)"])
-    }
-
-    /// The key that encrypts first.
-    private var keyIDs: String { keyring.keyIDs.joined(separator: ",") }
 }

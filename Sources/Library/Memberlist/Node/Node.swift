@@ -125,21 +125,18 @@ public final class Node: Sendable {
                     threads.append(try LoopThread(name: "traffic-\(number)"))
                 }
                 let traffic: [LoopThread] = threads
-                let resolver = try Resolver()
                 _ = try LoopThread.start(name: "memberlist") { loop in
                     loop.gathersWakes = true
                     do throws(NodeStartError) {
                         let started = try begin(
                             settings,
                             logger,
-                            resolver,
                             on: loop,
                             traffic,
                             prepare
                         )
                         caller.resume(returning: .success(started))
                     } catch {
-                        resolver.stop()
                         for thread in traffic { thread.remote.postToLanes { $0.shutDown() } }
                         loop.stop()
                         caller.resume(returning: .failure(error))
@@ -156,7 +153,6 @@ public final class Node: Sendable {
     private static func begin<Started>(
         _ settings: NodeSettings,
         _ logger: Logger,
-        _ resolver: Resolver,
         on loop: EventLoop,
         _ traffic: [LoopThread],
         _ prepare: Preparation<Started>
@@ -171,7 +167,6 @@ public final class Node: Sendable {
             settings: settings,
             delegate: delegate,
             keyring: keyring,
-            resolver: resolver,
             sockets: sockets,
             logger: logger
         )
@@ -328,6 +323,8 @@ extension Node {
         package internal(set) var isIncompatible = false
         /// Whether the node still waits for some addresses of its join list to answer.
         package internal(set) var isDialling = false
+        /// Whether the tags of a new member are still hidden; see `KeyHolders`.
+        package internal(set) var isCheckingKeys: Bool = false
         /// Whether a member has refused the node in the last attempt to join.
         package internal(set) var isRefused: Bool = false
         /// The other address at which members still list the name of this joining node.

@@ -127,7 +127,7 @@ final class BatchQueue: MemberWaiter {
         }
         // A stream would drop the topic, and the message would reach the wrong application.
         guard run.topic == nil || !LanePool.announcesLanes(member) else {
-            return endAlone(.unusableAddress, lacksLane: true)
+            return endAlone(.noLane)
         }
         sender.streams.queue(self)
     }
@@ -157,11 +157,11 @@ final class BatchQueue: MemberWaiter {
     var messageAlone: Int? { if case .alone(let message, _) = activity { message } else { nil } }
 
     /// Takes the result of a stream or a packet.
-    func endAlone(_ failure: DeliveryFailure?, lacksLane: Bool = false) {
+    func endAlone(_ failure: DeliveryFailure?) {
         guard case .alone(let message, let path) = activity else { return }
         activity = .idle
         if let failure {
-            fail(message, size(of: message), failure, by: path, lacksLane: lacksLane)
+            fail(message, size(of: message), failure, by: path)
         } else {
             note(.sent, of: 1, bytes: size(of: message), by: path, after: .queued)
         }
@@ -316,11 +316,10 @@ final class BatchQueue: MemberWaiter {
         _ bytes: Int,
         _ failure: DeliveryFailure,
         by path: MessagePath,
-        after former: DeliveryStatus = .queued,
-        lacksLane: Bool = false
+        after former: DeliveryStatus = .queued
     ) {
         var result: Delivery = results.delivery(.failed, bytes: bytes, by: path)
-        (result.failure, result.lacksLane) = (failure, lacksLane)
+        result.failure = failure
         node.sender.count(failed: result, after: former)
         results.move(1, from: former, to: .failed, by: path)
         guard !isSingle else { return report(result) }

@@ -48,7 +48,7 @@ extension Node {
     /// member without lanes, or with a version that knows no topics, gets only the payload.
     ///
     /// Only a lane carries a topic. If a member has lanes and this node has no lane to it, as
-    /// without ``NodeSettings/lanes``, its copy fails as ``DeliveryFailure/unusableAddress``.
+    /// without ``NodeSettings/lanes``, its copy fails as ``DeliveryFailure/noLane``.
     public func send(
         _ payload: [UInt8],
         to recipients: Recipients,
@@ -206,10 +206,6 @@ public struct Delivery: Sendable, Equatable {
     public internal(set) var failure: DeliveryFailure?
     /// The third member through which the copy was delivered (``NodeSettings/detours``).
     public internal(set) var detour: String?
-    /// Whether the copy has failed because no lane could carry its topic.
-    ///
-    /// `failure` is then `unusableAddress`, since a released enum gets no further case.
-    package internal(set) var lacksLane: Bool = false
 }
 
 extension Delivery: CustomStringConvertible {
@@ -222,15 +218,14 @@ extension Delivery: CustomStringConvertible {
             let route: String = detour.map { " through \(PrintableText.escaping($0))" } ?? ""
             return "\(status) to \(name) by \(path)\(route), \(bytes) bytes in \(elapsed)"
         }
-        let reason: String = lacksLane ? "its topic needs a lane" : failure.description
         let outcome: String = hasNotArrived ? "not sent to" : "not known to have reached"
-        return "\(outcome) \(name) by \(path): \(reason)"
+        return "\(outcome) \(name) by \(path): \(failure)"
     }
 
     /// Whether the copy has failed and cannot have arrived, so that sending it again is safe.
     package var hasNotArrived: Bool {
         switch failure {
-        case .connectionRefused, .unreachable, .unusableAddress, .overloaded: true
+        case .connectionRefused, .unreachable, .unusableAddress, .noLane, .overloaded: true
         // A lane takes back what it has not written. Of a stream, everything may have arrived.
         case .timedOut: path == .lane
         case .connectionLost, .unconfirmed, .stopped, nil: false
@@ -284,8 +279,10 @@ public enum DeliveryFailure: Error, Sendable, Equatable {
     /// The connection broke, and some of the message may have arrived. `errno` is 0 if the system
     /// gave no reason.
     case connectionLost(errno: Int32)
-    /// The member has no address or no port; or the message has a topic, and no lane carries it.
+    /// The member has no address or no port.
     case unusableAddress
+    /// The message has a topic, and this node has no lane to the member.
+    case noLane
     /// Too many messages for the member wait already.
     case overloaded
     /// The lane ended before the member had confirmed the message, which may have arrived.
@@ -303,6 +300,7 @@ extension DeliveryFailure {
         case .unreachable: "unreachable"
         case .connectionLost: "connection-lost"
         case .unusableAddress: "unusable-address"
+        case .noLane: "no-lane"
         case .overloaded: "overloaded"
         case .unconfirmed: "unconfirmed"
         case .stopped: "node-stopped"
@@ -311,7 +309,7 @@ extension DeliveryFailure {
 
     static let codes = [
         Self.timedOut, .connectionRefused, .unreachable(errno: 0), .connectionLost(errno: 0),
-        .unusableAddress, .overloaded, .unconfirmed, .stopped,
+        .unusableAddress, .noLane, .overloaded, .unconfirmed, .stopped,
     ].map(\.code)
 }
 
@@ -324,6 +322,7 @@ extension DeliveryFailure: CustomStringConvertible {
         case .connectionLost(0): "the connection broke"
         case .connectionLost(let number): "the connection broke: \(Errno(code: number))"
         case .unusableAddress: "its address cannot be used"
+        case .noLane: "its topic needs a lane"
         case .overloaded: "too many messages already wait for it"
         case .unconfirmed: "the connection ended before it was confirmed"
         case .stopped: "the node is shutting down"

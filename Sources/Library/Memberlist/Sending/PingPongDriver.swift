@@ -6,47 +6,51 @@ import Logging
 import Membership
 import Messaging
 import Reactor
+import Synchronization
 import Wire
 
 /// Plays pingd's ping/pong demo; each traffic thread answers, and the first also pings.
 final class PingPongDriver {
     private unowned let node: LaneLoop
     private let transcript: @Sendable ([UInt8]) -> Void
-    private var game: PingPong
+    private let threads: TrafficThreads
     /// Lines of the transcript that are not printed yet.
     private var lines: [UInt8] = []
 
     init(_ node: LaneLoop, _ settings: PingPongSettings) {
         self.node = node
+        threads = node.threads
         transcript = settings.transcript
         let rules = ConversationSettings(interval: settings.interval, answers: settings.answers)
-        game = PingPong(settings: rules, at: node.loop.now)
+        threads.game.withLock { $0 = $0 ?? PingPong(settings: rules, at: node.loop.now) }
     }
 
     func begin() {
-        game.start(at: node.loop.now)
+        threads.game.withLock { $0?.start(at: node.loop.now) }
         awaitNextPing()
     }
 
     private func awaitNextPing() {
-        guard let deadline = game.nextDeadline else { return }
+        guard let deadline = threads.game.withLock({ $0?.nextDeadline }) else { return }
         node.loop.schedule(at: deadline) { [weak self] in
             guard let self else { return }
-            carryOut(game.advance(to: node.loop.now))
+            carryOut(threads.game.withLock { $0?.advance(to: node.loop.now) } ?? [])
             awaitNextPing()
         }
     }
 
     func receive(_ payload: [UInt8]) {
         guard PingPongMessage.mayBe(payload) else { return }
-        carryOut(game.receive(payload, at: node.loop.now))
+        carryOut(threads.game.withLock { $0?.receive(payload, at: node.loop.now) } ?? [])
     }
 
     /// Plays the messages of a lane, and prints their lines together.
     func receive(_ messages: [PingPongMessage?]) {
         for case let message? in messages {
             message.appendReceivedLine(to: &lines)
-            if let answer = game.answer(to: message) { carryOut([answer]) }
+            if let answer = threads.game.withLock({ $0?.answer(to: message) }) {
+                carryOut([answer])
+            }
         }
         printLines()
     }

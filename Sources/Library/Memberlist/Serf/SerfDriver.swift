@@ -88,6 +88,14 @@ final class SerfDriver {
 
     /// Hands an output to the delegate if there is one, otherwise to the subscribers.
     private func deliver(_ output: SerfOutput) {
+        if case .changeKeys(let operation, let key, let query) = output,
+            !node.settings.requiresEncryption
+        {
+            // Anyone may have asked, or may read the answer: a list has the keys themselves.
+            var none: [[UInt8]] = []
+            let response: KeyResponse = operation.apply(key, to: &none)
+            return carryOut((try? participant?.answerKeys(query, response, at: now)) ?? [])
+        }
         if let delegate = node.delegate { return delegate.receive(.serf(output)) }
         switch output {
         case .event(let event):

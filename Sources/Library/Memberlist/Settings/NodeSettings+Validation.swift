@@ -31,11 +31,16 @@ extension NodeSettings {
         guard delegate.min <= delegate.current, delegate.current <= delegate.max else {
             throw .invalidDelegateVersions(delegate)
         }
-        if !keys.isEmpty, let problem = CryptographicLibrary.problem {
-            throw .impossible(ImpossibleSetting(names: ["keys"], sentence: problem))
-        }
         _ = try keyring()
         if let impossibleSetting { throw .impossible(impossibleSetting) }
+        guard !keys.isEmpty || allowsPlaintext else {
+            let sentence: String =
+                "the node has no key, so anyone could join it; give it the key of its cluster, or "
+                + "set allowsPlaintext"
+            throw .impossible(
+                ImpossibleSetting(names: ["keys", "allowsPlaintext"], sentence: sentence)
+            )
+        }
     }
 
     func keyring() throws(NodeStartError) -> Keyring {
@@ -146,7 +151,7 @@ extension NodeSettings {
             versions: membershipSettings.versions
         )
         // The overhead of encryption: padded for version 1, otherwise without padding.
-        let envelope = keys.isEmpty ? 0 : protocolVersion == 1 ? 45 : 29
+        let envelope = keys.isEmpty && allowsPlaintext ? 0 : protocolVersion == 1 ? 45 : 29
         let labelHeader = label.isEmpty ? 0 : 2 + label.count
         let least =
             Message.alive(announcement).encoded().count + Compound.headerBytes

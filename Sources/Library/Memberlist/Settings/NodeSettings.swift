@@ -29,7 +29,8 @@ public struct NodeSettings: Sendable {
     /// The address that other members use, an IP literal.
     ///
     /// With `nil` it is the address to listen on. If that is every interface, it is a private
-    /// address of the one with the default route (protocol §15.1).
+    /// address of the one with the default route (protocol §15.1). On a machine without a private
+    /// address, a node that accepts only encrypted gossip uses its public one.
     public var advertiseAddress: String?
     /// The port that other members use; `nil` for the port that the node listens on.
     public var advertisePort: UInt16?
@@ -79,9 +80,13 @@ public struct NodeSettings: Sendable {
     public var cidrsAllowed: [String] = []
     /// Encryption keys of 16, 24 or 32 bytes (AES-128, AES-192, AES-256).
     ///
-    /// The first encrypts, and all decrypt. Without a key nothing is encrypted. The keys can be
-    /// changed while the node runs.
+    /// The first encrypts, and all decrypt. The keys can be changed while the node runs. The start
+    /// fails without a key, unless you set ``allowsPlaintext``.
     public var keys: [[UInt8]] = []
+    /// Whether the node may start without ``keys``.
+    ///
+    /// Anyone who reaches its port can then join the cluster, and read and send its messages.
+    public var allowsPlaintext: Bool = false
     /// Whether to refuse what is not encrypted, if there are keys (GossipVerifyIncoming).
     ///
     /// Set this to `false` only while a cluster moves to encryption.
@@ -213,6 +218,9 @@ public struct NodeSettings: Sendable {
 }
 
 extension NodeSettings {
+    /// Whether a node with keys neither sends nor accepts unencrypted gossip.
+    package var requiresEncryption: Bool { verifyIncoming && verifyOutgoing }
+
     /// The metadata with which the node starts.
     var announcedMetadata: [UInt8] { announced(metadata) }
 

@@ -367,6 +367,9 @@ enum StreamFailure: Error, Equatable {
         // The H of an HTTP response.
         case .malformed(.unknownType(72)):
             "this is the port of an HTTP API; use the gossip port (7946 by default)"
+        case .malformed(.encryption(.noKeyFits)): "the cluster has another key"
+        case .malformed(.encrypted): "the cluster has a key, and this node has none"
+        case .malformed(.unencrypted): "the cluster does not encrypt its gossip"
         case .malformed(let error): "the answer is malformed: \(error)"
         case .unexpectedAnswer: "the answer is of an unexpected type"
         case .mergeRefused(let message): "its members cannot be merged: \(message)"

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Messaging
 import Reactor
 import Synchronization
 import TextForms
@@ -15,6 +16,10 @@ final class TrafficThreads: Sendable {
 
     let remotes: [LoopRemote]
     let batchLoad = BatchLoad()
+    /// The sum of the threads' `BodyBudget`s.
+    let lentBytes = Atomic<Int>(0)
+    /// The first thread's pings go on from what any thread has received.
+    let game = Mutex<PingPong?>(nil)
     private let backlog = Atomic<Int>(0)
 
     init(_ remotes: [LoopRemote]) { self.remotes = remotes }

@@ -24,7 +24,8 @@ struct NodeSockets {
         else { throw .invalidBindAddress(settings.bindAddress) }
         let address = try AdvertisedAddress.choose(
             configured: settings.advertiseAddress,
-            bound: wanted
+            bound: wanted,
+            mayBePublic: !settings.keys.isEmpty && settings.verifyIncoming
         )
         (packets, acceptor) = try Self.bindBoth(Self.listener(wanted, reaching: address), settings)
         guard settings.membershipSettings.allows(address) else {
@@ -97,10 +98,13 @@ enum AdvertisedAddress {
     /// - A configured address is used as it is, IPv4 in four bytes.
     /// - A node that listens on every interface uses a private address of this machine, in the
     ///   16-byte mapped form that memberlist uses for detected addresses.
+    ///   With `mayBePublic`, the source of the default route is used if no private address
+    ///   reaches other machines.
     /// - Any other node uses the address that it listens on.
     static func choose(
         configured: String?,
-        bound: SocketAddress
+        bound: SocketAddress,
+        mayBePublic: Bool = false
     ) throws(NodeStartError) -> AddressBytes {
         if let configured {
             guard let address = SocketAddress(literal: configured, port: 0), !address.isWildcard
@@ -108,7 +112,9 @@ enum AdvertisedAddress {
             return Endpoint(address).address
         }
         guard bound.isWildcard else { return Endpoint(bound).address }
-        guard let found = reachable(among: InterfaceAddress.all(), by: DefaultRoute.all())
+        let routes: [DefaultRoute] = DefaultRoute.all()
+        guard
+            let found = reachable(among: InterfaceAddress.all(), by: routes, orPublic: mayBePublic)
         else { throw .noPrivateAddress }
         if case .ipv6(let high, let low, _, _) = found.mapped {
             return AddressBytes(ipv6High: high, low: low)
@@ -123,12 +129,18 @@ enum AdvertisedAddress {
     /// of all machines the same address.
     static func reachable(
         among addresses: [InterfaceAddress],
-        by routes: [DefaultRoute]
+        by routes: [DefaultRoute],
+        orPublic mayBePublic: Bool = false
     ) -> SocketAddress? {
-        addresses.enumerated()
+        let best: InterfaceAddress? = addresses.enumerated()
             .filter { isPrivate($0.element.address) }
             .min { rank($0.element, $0.offset, routes) < rank($1.element, $1.offset, routes) }?
-            .element.address
+            .element
+        let isLocal: Bool =
+            best.map { best in
+                best.isBridge && !routes.contains { $0.interface == best.interface }
+            } ?? true
+        return (mayBePublic && isLocal ? routes.first?.source : nil) ?? best?.address
     }
 
     /// The place of an address in the order of preference: the lowest is advertised.

@@ -4,6 +4,7 @@ import ArgumentParser
 import GatewayAPI
 import JSONText
 import Terminal
+import TextForms
 
 /// `pingctl proxy`: any request to /proxy/{member}/{path}.
 struct ProxyCommand: ClientCommand {

@@ -106,7 +106,7 @@ struct AskQueryCommand: NodeCommand {
             var follower = AnswerFollower(node, session)
             return try follower.follow(request)
         }
-        let answer = try node.askRecent(
+        let answer = try node.ask(
             target,
             uploading: upload,
             for: QueryResultBody.self,
@@ -222,8 +222,7 @@ private struct AnswerFollower {
             }
             let reply = try result.get()
             guard reply.status == 200, reply.contentType == Self.contentType else {
-                let error = node.refusal(reply)
-                throw error.isUnknownPath ? .outdated(node.server) : error
+                throw node.refusal(reply)
             }
             try read(reply.body)
             guard hasEnded else { throw .transfer(.connectionLost, node.server) }

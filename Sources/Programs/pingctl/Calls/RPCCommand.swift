@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import TextForms
 
 /// `pingctl rpc`: both sides of calls.
 struct RPCCommand: ParsableCommand {

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import TextForms
 
 /// `pingctl rpc serve`: GET /rpc/next and POST /rpc/{id}/reply, with a command between them.
 struct ServeMethodCommand: NodeCommand {

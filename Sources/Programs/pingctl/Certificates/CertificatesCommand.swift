@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import TextForms
 
 /// `pingctl certificates`: the certificates of public sites.
 struct CertificatesCommand: ParsableCommand {
@@ -49,7 +50,7 @@ struct ListCertificatesCommand: NodeCommand {
     var connection: ConnectionOptions
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let answer = try node.askRecent("/certificates", for: CertificatesBody.self)
+        let answer = try node.ask("/certificates", for: CertificatesBody.self)
         let rows = answer.body.certificates
         let console = session.console
         session.show(answer.bytes, listing: "certificates") {
@@ -147,7 +148,7 @@ struct RenewCertificateCommand: NodeCommand {
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let path = "/certificates/" + PercentEncoding.encode(host) + "/renew"
-        let answer = try node.askRecent(path, uploading: .nothing, for: CertificateRenewalBody.self)
+        let answer = try node.ask(path, uploading: .nothing, for: CertificateRenewalBody.self)
         let console = session.console
         session.show(answer.bytes) {
             var paragraphs = Paragraphs(for: console)

@@ -40,8 +40,6 @@ final class ChildProcess {
     private static let errorLimitBytes = 4_096
     /// How much of its output is read at a time.
     private static let pieceBytes = 1 << 20
-    /// Descriptors that libcurl may have opened without close-on-exec.
-    private static let descriptors: Range<Int32> = 3..<1_024
 
     private let identifier: pid_t
     private var input: Pipe
@@ -196,7 +194,6 @@ final class ChildProcess {
         _ output: Int32,
         _ errors: Int32
     ) throws(SpawnError) -> pid_t {
-        for descriptor in descriptors { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
         let arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
         let environment: [UnsafeMutablePointer<CChar>?] =
             variables.map { strdup(entry($0.key, $0.value)) } + [nil]

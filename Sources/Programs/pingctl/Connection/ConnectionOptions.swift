@@ -240,14 +240,14 @@ struct ConnectionPlan {
 
     private static func token(file: String) throws(PingctlError) -> String {
         // 64 KiB is more than any token: a wrong file is noticed before it is read whole.
-        try token(try InputFile.named(file, limitBytes: 64 << 10), source: file)
+        try token(Array(try InputFile.text(named: file, limitBytes: 64 << 10).utf8), source: file)
     }
 
     private static func token(
         _ bytes: [UInt8],
         source: String
     ) throws(PingctlError) -> String {
-        let trimmed = SavedText.utf8(bytes).trimmed
+        let trimmed = bytes.trimmed
         guard !trimmed.isEmpty, trimmed.allSatisfy({ 0x21...0x7E ~= $0 }) else {
             throw .invalidToken(source: source)
         }

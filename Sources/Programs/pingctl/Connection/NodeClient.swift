@@ -3,6 +3,7 @@
 import FoundationEssentials
 import GatewayAPI
 import JSONText
+import TextForms
 
 /// Asks a node, and tells answers from refusals.
 struct NodeClient {
@@ -41,21 +42,6 @@ struct NodeClient {
         request.method = method
         request.fields = fields
         return try answer(to: pool.perform(request), for: type, accepting: accepted)
-    }
-
-    /// The same for a path that the first release of pingd did not have.
-    func askRecent<Body>(
-        _ target: String,
-        method: String? = nil,
-        uploading upload: Upload? = nil,
-        for type: Body.Type,
-        waiting extra: Duration = .zero
-    ) throws(PingctlError) -> DecodedReply<Body> {
-        do throws(PingctlError) {
-            return try ask(target, method: method, uploading: upload, for: type, waiting: extra)
-        } catch {
-            throw error.isUnknownPath ? .outdated(server) : error
-        }
     }
 
     /// Asks for bytes of another type than JSON.
@@ -120,9 +106,10 @@ struct NodeClient {
         guard reply.status >= 400, reply.isJSON,
             let problem = try? JSONDecoder().decode(ProblemBody.self, from: Data(reply.body))
         else { return .foreignAnswer(status: reply.status, server) }
-        let error = PingctlError.problem(problem)
-        guard let member, error.isUnknownPath else { return error }
-        return problem.lacksRemoteReads ? .outdated(server) : .outdatedMember(member)
+        guard problem.code == "not-found" else { return .problem(problem) }
+        // A node has nothing at the path if it is older than this program.
+        guard let member, !problem.lacksRemoteReads else { return .outdated(server) }
+        return .outdatedMember(member)
     }
 }
 

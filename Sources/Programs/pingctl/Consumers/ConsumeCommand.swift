@@ -2,7 +2,6 @@
 
 import ArgumentParser
 import GatewayAPI
-import JobQueue
 
 /// `pingctl consume`: works on the jobs of a queue, or on the inbox under a consumer's name.
 struct ConsumeCommand: TableCommand {

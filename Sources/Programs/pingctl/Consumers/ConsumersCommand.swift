@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import TextForms
 
 /// `pingctl consumers`: the named readers of the inbox.
 struct ConsumersCommand: ParsableCommand {
@@ -150,7 +151,7 @@ struct ForgetConsumerCommand: ClientCommand {
             said.warn("this gives up \(discarded) that \(body.name) has not acknowledged")
         }
         if body.kept > 0 {
-            said.note("the inbox keeps \(quantity(body.kept, "unread durable message"))")
+            said.note("the inbox keeps \(quantity(body.kept, "unread message"))")
         }
         if body.repeated > 0 {
             let messages = quantity(body.repeated)

@@ -108,7 +108,7 @@ struct LetterRange: ParsableArguments {
             "consumer": consumer, "after": after.map { "\($0)" },
             "through": through.map { "\($0)" }, "dryRun": isDry ? "true" : nil,
         ])
-        return try node.askRecent(
+        return try node.ask(
             path + query.text,
             uploading: .nothing,
             for: BulkResultBody.self,

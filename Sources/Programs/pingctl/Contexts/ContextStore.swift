@@ -163,17 +163,12 @@ struct ContextStore {
     func read() throws(PingctlError) -> ContextFile {
         guard let folder else { return ContextFile() }
         let path = folder + "/config.yaml"
-        let bytes: [UInt8]
+        let text: String
         do {
-            bytes = try InputFile.named(path, limitBytes: Self.limitBytes)
+            text = try InputFile.text(named: path, limitBytes: Self.limitBytes)
         } catch {
             if case .unreadableFile(_, ENOENT) = error { return ContextFile() }
             throw error
-        }
-        let saved = SavedText.utf8(bytes)
-        guard let text = String(validating: saved, as: UTF8.self) else {
-            let line = SavedText.invalidLine(saved) ?? 1
-            throw .invalidContexts(path: path, line: line, reason: "the file is not UTF-8")
         }
         do {
             return try ContextFile(parsing: text)

@@ -14,8 +14,8 @@ struct DoctorCommand: NodeCommand {
             their clocks. It names the fewest causes that explain what fails; \
             docs/operate/findings.md has each code.
 
-            The exit code is 0 if all is well, 1 if something is wrong, and 2 while something \
-            recovers or is not known, as when a member does not answer within --timeout.
+            The exit code is 0 if no problems were found, 1 if something is wrong, and 2 while \
+            something recovers or is not known, as when a member does not answer within --timeout.
 
             EXAMPLES
               pingctl doctor
@@ -40,18 +40,13 @@ struct DoctorCommand: NodeCommand {
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let query = QueryText(["timeout": connection.timeout.text, "links": links ? "true" : nil])
-        let answer: NodeClient.DecodedReply<DoctorBody>
-        do throws(PingctlError) {
-            let target = "/doctor" + query.text
-            answer = try node.askRecent(target, for: DoctorBody.self, waiting: NodeClient.grace)
-        } catch .problem(let problem) where problem.field == "links" {
-            throw .outdated(node.server)
-        }
+        let target = "/doctor" + query.text
+        let answer = try node.ask(target, for: DoctorBody.self, waiting: NodeClient.grace)
         session.show(answer.bytes, listing: "findings") {
             Self.report(answer.body, for: session.console)
                 + (links ? LinkMatrix(answer.body.links ?? []).text(for: session.console) : "")
         }
-        return ExitStatus(Verdict(answer.body.verdict, ok: answer.body.ok))
+        return ExitStatus(answer.body.verdict)
     }
 
     /// Names the size of the cluster too, if some members were not asked, such as other programs.
@@ -72,12 +67,12 @@ struct DoctorCommand: NodeCommand {
         var report = FindingReport(for: console, at: answer.at, promises: answer.promises)
         let count = FindingReport.count(answer.findings)
         report.add(
-            Verdict(answer.verdict, ok: answer.ok),
+            answer.verdict,
             coverage(of: answer) + (count.isEmpty ? "" : "; \(count)")
         )
         for finding in answer.findings { report.add(finding, showsEvidence: true) }
-        report.add(unchecked: answer.unchecked ?? [])
-        report.add(unseen: answer.unseen ?? [])
+        report.add(unchecked: answer.unchecked)
+        if answer.verdict != .well { report.add(unseen: answer.unseen) }
         if !answer.silent.isEmpty { report.addEmptyLine() }
         for silent in answer.silent {
             report.add("\(silent.member): \(silent.reason)", behind: "silent   ", colour: .yellow)

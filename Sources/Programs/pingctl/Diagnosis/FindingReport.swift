@@ -2,13 +2,13 @@
 
 import Findings
 import GatewayAPI
+import TextForms
 
 /// Findings as paragraphs: what is wrong, since when, and what to do.
 struct FindingReport {
     /// The promises that no other line of a report shows.
     private static let shownSubjects: [(subject: String, label: String, plural: String)] = [
-        ("site", "site     ", "sites"), ("service", "service  ", "services"),
-        ("queue", "queue    ", "queues"), ("redundancy", "reserve  ", "groups"),
+        ("service", "service  ", "services"), ("queue", "queue    ", "queues"),
     ]
     /// Kept promises of one subject that get a line each.
     private static let shownRows: Int = 3
@@ -22,8 +22,8 @@ struct FindingReport {
 
     var text: String { page.text }
 
-    init(for console: Console, at now: String, promises: [PromiseBody]? = nil) {
-        self.promises = promises ?? []
+    init(for console: Console, at now: String, promises: [PromiseBody] = []) {
+        self.promises = promises
         page = Paragraphs(for: console)
         self.now = now
     }
@@ -45,14 +45,14 @@ struct FindingReport {
         }
         let (words, colour): (String, Table.Colour) =
             switch verdict {
-            case .well: ("all is well", .green)
+            case .well: ("no problems found", .green)
             case .wrong: ("something is wrong", .red)
             case .unknown: ("not known", .yellow)
             }
         page.add(details, behind: words + scope + (details.isEmpty ? "" : ": "), colour: colour)
     }
 
-    /// Adds what was seen to hold of sites, services, queues and redundancy, in a few lines.
+    /// Adds what was seen to hold of services and queues, in a few lines.
     mutating func addKeptPromises() {
         for (subject, label, plural) in Self.shownSubjects {
             let rows = promises.filter { $0.subject == subject && $0.kind == .kept }
@@ -110,9 +110,9 @@ struct FindingReport {
         guard let members = finding.reportedBy else { return "" }
         guard let time = finding.reportedAt else { return ", also reported by \(members.inWords)" }
         let ages = [time, now].compactMap(Timestamp.unixMilliseconds(rfc3339:))
-        let isOld = ages.count == 2 && ages[1] - ages[0] > 5_000
+        let seconds: Double = ages.count == 2 ? Double(ages[1] - ages[0]) / 1_000 : 0
         return ", reported by \(members.inWords)"
-            + (isOld ? " \(ElapsedTime.since(time, now: now)) ago" : "")
+            + (seconds > 5 ? " \(ElapsedTime.text(seconds: seconds)) ago" : "")
     }
 
     /// Names the member first, unless the sentence names it.

@@ -20,7 +20,7 @@ final class EventFollower {
 
     private let client: NodeClient
     private let query: QueryText
-    private var isPeeking: Bool
+    private let isPeeking: Bool
     private let silence: Duration
     private var reconnection: Reconnection
     private var reader = EventStreamReader()
@@ -79,10 +79,6 @@ final class EventFollower {
     func advance() throws(PingctlError) -> [StreamEvent] {
         switch state {
         case .waiting(let until): if until <= .now { try connect() }
-        case .ended(.problem(let problem)) where isPeeking && problem.field == "peek":
-            // Releases before 0.4.0 lack the parameter, and keep no message for a reader anyway.
-            isPeeking = false
-            try connect()
         case .ended(let error):
             state = .waiting(until: try reconnection.fail(error, retry: reader.retry))
         case .connected(let transfer, let since, let isOpen):

@@ -235,7 +235,7 @@ enum EventVariables {
     /// Changes that have a cause.
     private static let explained = ["member-suspect", "member-dead"]
 
-    /// Asks the node for the cause; an older node tells none.
+    /// Asks the node for the cause.
     static func all(of event: StreamEvent, _ client: NodeClient) -> [String: String] {
         var variables = ["PINGCTL_EVENT_ID": event.id, "PINGCTL_EVENT_TYPE": event.type]
         let data = Data(event.data)

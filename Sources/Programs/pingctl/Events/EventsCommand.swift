@@ -199,7 +199,7 @@ struct EventsCommand: TableCommand {
         return gap?.sentence ?? "some events are lost"
     }
 
-    /// Data with a line end in it still makes one line; a node up to 0.6.0 sends U+2028 as it is.
+    /// Data with a line end in it still makes one line.
     static func line(_ event: StreamEvent, of node: NodeURL?) -> [UInt8] {
         let data = event.data.contains(0x0A) ? JSONElements.compact(event.data) : event.data
         var line: [UInt8] = []
@@ -290,8 +290,8 @@ struct EventTable {
     static func colour(of type: String) -> Table.Colour? {
         switch type {
         case "member-join", "member-alive": .green
-        case "member-suspect": .yellow
-        case "member-dead": .red
+        case "member-suspect", "roll-back": .yellow
+        case "member-dead", "reload-failed": .red
         case "member-leave", "ping", "pong": .dim
         default: nil
         }

@@ -152,7 +152,7 @@ struct ClusterAccessOptions: ParsableArguments {
     }
 
     private static func file(_ path: String) throws(PingctlError) -> CertificateFile {
-        let bytes = SavedText.utf8(try InputFile.named(path, limitBytes: certificateBytes))
+        let bytes = try InputFile.named(path, limitBytes: certificateBytes)
         return CertificateFile(path: path, text: CertificateFile.unindented(bytes))
     }
 }

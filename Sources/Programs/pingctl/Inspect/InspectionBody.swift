@@ -72,7 +72,7 @@ struct InspectionBody: APIBody {
     }
 
     var ok: Bool
-    var verdict: String
+    var verdict: Verdict
     var unchecked: [String]
     /// What a look cannot show, a sentence each; the verdict says nothing about it.
     var unseen: [String]
@@ -101,7 +101,7 @@ struct InspectionBody: APIBody {
         contents: Bool
     ) {
         ok = report.verdict == .well
-        verdict = report.verdict.rawValue
+        verdict = report.verdict
         unchecked = report.unchecked
         unseen = (survey.program.map(Self.unseen) ?? []) + report.unseen
         at = Timestamp.rfc3339(unixMilliseconds: ElapsedTime.present)

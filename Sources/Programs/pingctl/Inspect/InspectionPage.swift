@@ -4,6 +4,7 @@ import Findings
 import GatewayAPI
 import Inspection
 import JSONText
+import MemberTraits
 
 /// An inspection for people; the verdict comes last, so that a long table does not hide it.
 struct InspectionPage {
@@ -145,7 +146,7 @@ struct InspectionPage {
         var report = FindingReport(for: console, at: body.at, promises: body.promises)
         let count = FindingReport.count(body.findings)
         let asked = body.asked == 1 ? "1 address" : "\(body.asked) addresses"
-        let verdict = Verdict(body.verdict, ok: body.ok)
+        let verdict = body.verdict
         let living = body.counts.map { $0.alive + $0.suspect } ?? 0
         let listed = living == 1 ? "the 1 listed member" : "the \(living) listed members"
         report.add(

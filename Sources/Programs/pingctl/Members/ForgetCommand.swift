@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import TextForms
 
 /// `pingctl forget`: POST /members/{name}/forget.
 struct ForgetCommand: NodeCommand {
@@ -60,7 +61,7 @@ struct ForgetCommand: NodeCommand {
                     if status == .partly { silent += 1 }
                     continue
                 }
-                let answer = try node.askRecent(
+                let answer = try node.ask(
                     path,
                     uploading: .nothing,
                     for: ForgetBody.self,
@@ -70,7 +71,7 @@ struct ForgetCommand: NodeCommand {
                     let rows = Self.rows(answer.body)
                     return forgotten == 0 ? table.rendered(rows) : table.continued(rows)
                 }
-                for freed in answer.body.cancelled ?? [] {
+                for freed in answer.body.cancelled {
                     session.console.complain(
                         "\(freed.node) has cancelled its durable messages for \(name): "
                             + "\(freed.messages), with \(freed.bytes) bytes"

@@ -2,22 +2,25 @@
 
 import ArgumentParser
 import GatewayAPI
+import TextForms
 
 /// `pingctl history`: GET /history.
 struct HistoryCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "history",
-        abstract: "Shows how members changed, when and why.",
+        abstract: "Shows what has changed in the cluster, when and why.",
         discussion: """
-            The node keeps the newest 10,000 changes, and with pingd --data-dir also after a \
-            restart. The oldest change is listed first. --evidence shows what led to each change: \
-            pings without a response, reports of other members, and refutations.
+            Lists the members that came, failed or left, and each member's deploys, roll backs, \
+            drains, reloads, maintenance, certificates and key rotations. Each node keeps its \
+            newest 10,000 entries, and with pingd --data-dir also after a restart. The oldest is \
+            listed first. --evidence shows what led to a change of a member: pings without a \
+            response, reports of other members, and refutations.
 
             EXAMPLES
               pingctl history --since 1h
               pingctl history --since 12h --findings
               pingctl history --member web3 --evidence
-              pingctl history --type member-dead --since 7d
+              pingctl history --type deploy,roll-back --since 7d
               pingctl history --since 2026-11-22T22:00:00Z -o ndjson
             """
     )
@@ -82,12 +85,13 @@ struct HistoryCommand: NodeCommand {
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let query = QueryText([
-            "member": member, "since": since.map(Self.inOneUnit),
+            "member": member, "since": since,
             "types": type.isEmpty ? nil : type.joined(separator: ","),
-            "findings": findings ? "true" : nil,
+            "findings": findings ? "true" : nil, "changes": type.isEmpty ? "true" : nil,
+            "scope": "cluster",
             "limit": (limit ?? (since == nil ? nil : Self.greatestLimit)).map { "\($0)" },
         ])
-        let answer = try node.askRecent("/history" + query.text, for: HistoryBody.self)
+        let answer = try node.ask("/history" + query.text, for: HistoryBody.self)
         let entries = answer.body.entries
         session.show(answer.bytes, listing: "entries") {
             HistoryTable.rendered(entries, showsEvidence: showsEvidence, for: session.console)
@@ -95,16 +99,14 @@ struct HistoryCommand: NodeCommand {
         if format == .table, limit == nil, since == nil, entries.count == Self.usualLimit {
             session.console.complain("shown: the newest \(entries.count); for more, use --limit")
         }
+        if let missing = answer.body.notKnown, !missing.isEmpty {
+            session.console.complain("the changes at \(missing.inWords) are not known")
+        }
         return .done
-    }
-
-    /// Writes a duration in one unit, as a node up to 0.5.0 needs it; a point in time stays.
-    static func inOneUnit(_ time: String) -> String {
-        Duration(unlimited: time)?.text ?? time
     }
 }
 
-/// Changes of members as rows for people.
+/// Entries of the history as rows for people.
 enum HistoryTable {
     static func rendered(
         _ entries: [HistoryEntryBody],

@@ -6,16 +6,13 @@ import TextForms
 enum HostsBlock {
     private static let begin = "# BEGIN pingctl members"
     private static let end = "# END pingctl members"
-    private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
     /// Puts the lines into the place of the last block, or behind everything.
     ///
     /// Earlier blocks are removed: the first line with a name counts, and theirs are old. The block
     /// gets the line ends of the file's first line.
     static func put(_ lines: String, into file: [UInt8]) -> [UInt8] {
-        let mark = file.starts(with: byteOrderMark) ? byteOrderMark : []
-        var rows = file.dropFirst(mark.count)
-            .split(separator: 0x0A, omittingEmptySubsequences: false).map(Array.init)
+        var rows = file.split(separator: 0x0A, omittingEmptySubsequences: false).map(Array.init)
         if rows.last == [] { rows.removeLast() }
         let carriageReturn: [UInt8] = rows.first?.last == 0x0D ? [0x0D] : []
         var kept: [[UInt8]] = []
@@ -35,6 +32,6 @@ enum HostsBlock {
         }
         let block = "\(begin)\n\(lines)\(end)".utf8.split(separator: 0x0A)
         kept.insert(contentsOf: block.map { Array($0) + carriageReturn }, at: place ?? kept.count)
-        return mark + kept.flatMap { $0 + [0x0A] }
+        return kept.flatMap { $0 + [0x0A] }
     }
 }

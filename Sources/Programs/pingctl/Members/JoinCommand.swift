@@ -2,17 +2,26 @@
 
 import ArgumentParser
 import GatewayAPI
+import Glibc
 import JSONText
+import Terminal
+import TextForms
 
 /// `pingctl join`: POST /join.
 struct JoinCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "join",
-        abstract: "Joins the node to a cluster, through the gossip address of any member.",
+        abstract: "Joins the node to a cluster, with an invitation or the address of a member.",
         discussion: """
-            An address is HOST or HOST:PORT, with the gossip port of the member, not that of its \
-            HTTP API. Without a port, the node uses its own gossip port (7946 by default). If a \
-            name stands for several hosts, one of them is enough.
+            To add this host to a cluster, run: ssh web1 pingctl invite | pingctl join -
+
+            With -, pingctl reads the invitation from standard input. The node tries its key at \
+            the member, saves it, and joins. A node that has had other members keeps its own key.
+
+            A node that has the key already needs only an address: HOST or HOST:PORT, with the \
+            gossip port of the member, not that of its HTTP API. Without a port, the node uses its \
+            own gossip port (7946 by default). If a name stands for several hosts, one of them is \
+            enough.
 
             --timeout is for all addresses together, at most 60s; attempts that have begun \
             continue after that. The exit code is 1 if no address was reached, and 2 if some were \
@@ -24,7 +33,15 @@ struct JoinCommand: NodeCommand {
             """
     )
 
-    @Argument(help: ArgumentHelp("HOST or HOST:PORT; IPv6 in brackets.", valueName: "address"))
+    /// More than any invitation.
+    private static let invitationBytes: Int = 4_096
+
+    @Argument(
+        help: ArgumentHelp(
+            "HOST or HOST:PORT, with IPv6 in brackets; or - to read an invitation.",
+            valueName: "address"
+        )
+    )
     var addresses: [String]
 
     @OptionGroup(title: "Output")
@@ -33,9 +50,55 @@ struct JoinCommand: NodeCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
+    func validate() throws {
+        guard !addresses.contains(where: { Invitation.resembles($0) && !$0.contains("://") }) else {
+            throw ValidationError(
+                "other users can see arguments, so pass an invitation on standard input: "
+                    + "pingctl join -"
+            )
+        }
+        guard addresses == ["-"] || !addresses.contains("-") else {
+            throw ValidationError("- reads an invitation, which needs no further address")
+        }
+    }
+
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
+        guard addresses == ["-"] else { return try join(addresses, key: nil, node, session) }
+        let invitation: Invitation = try readInvitation(session.console)
+        let status = try join([invitation.address], key: invitation.key, node, session)
+        if try !node.ask("/keys", for: KeysBody.self).body.saved {
+            session.console.complain(
+                "the node has no --data-dir, so start it next time with this line in PINGD_JOIN"
+            )
+        }
+        return status
+    }
+
+    private func readInvitation(_ console: Console) throws(PingctlError) -> Invitation {
+        let text: String
+        if isatty(STDIN_FILENO) == 1 {
+            console.complain("paste the line of pingctl invite, and press Enter")
+            text = readLine() ?? ""
+        } else {
+            text = try InputFile.text(named: "-", limitBytes: Self.invitationBytes).trimmed
+        }
+        guard !text.isEmpty else {
+            throw .unusableCredentials(
+                "standard input has no invitation; pingctl invite prints one at a member"
+            )
+        }
+        do { return try Invitation(text) } catch { throw .unusableCredentials(error.sentence) }
+    }
+
+    private func join(
+        _ addresses: [String],
+        key: [UInt8]?,
+        _ node: NodeClient,
+        _ session: CommandContext
+    ) throws(PingctlError) -> ExitStatus {
         let order = JSONWriter.object { json in
             json.member("addresses", addresses) { $0.string($1) }
+            if let key { json.member("key", Base64.encode(key)) }
             json.member("timeout", connection.timeout.text)
         }
         do {
@@ -43,7 +106,7 @@ struct JoinCommand: NodeCommand {
                 "/join",
                 uploading: .json(order),
                 for: JoinBody.self,
-                waiting: NodeClient.grace
+                waiting: NodeClient.grace * (key == nil ? 1 : 2)
             )
             session.show(answer.bytes, listing: "results") {
                 table(answer.body.results, session.console)
@@ -79,8 +142,8 @@ struct JoinCommand: NodeCommand {
 }
 
 extension JoinResultBody {
-    /// Whether the server at the address speaks HTTP; older nodes name the H of its response.
+    /// Whether the server at the address speaks HTTP.
     fileprivate var isHTTPPort: Bool {
-        ["port of an HTTP API", "type 72 is unknown"].contains { error?.contains($0) ?? false }
+        error?.contains("port of an HTTP API") == true
     }
 }

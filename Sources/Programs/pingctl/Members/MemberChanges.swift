@@ -38,19 +38,14 @@ struct MemberChanges {
     mutating func next(within time: Duration) throws(PingctlError) -> MembersBody? {
         var hasComplained = false
         while let answer = try nextAnswer(within: time) {
-            do {
-                switch try MemberList(answer, query, polling.client) {
-                case .complete(let members):
-                    version = members.version
-                    return members
-                case .incomplete(let node) where !hasComplained:
-                    hasComplained = true
-                    console.complain("\(node) has not found its cluster yet; waiting until it has")
-                case .incomplete: break
-                }
-            } catch {
-                // If the node has gone, the next request finds that out.
-                guard error.mayPass else { throw error }
+            switch MemberList(answer.body) {
+            case .complete(let members):
+                version = members.version
+                return members
+            case .incomplete(let node) where !hasComplained:
+                hasComplained = true
+                console.complain("\(node) has not found its cluster yet; waiting until it has")
+            case .incomplete: break
             }
             version = nil
             polling.slowDown()

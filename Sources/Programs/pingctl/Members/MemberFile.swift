@@ -48,7 +48,7 @@ struct MemberFile {
     /// Writes the members once.
     mutating func write(_ query: QueryText) throws(PingctlError) -> ExitStatus {
         let answer = try client.ask("/members" + query.text, for: MembersBody.self)
-        switch try MemberList(answer, query, client) {
+        switch MemberList(answer.body) {
         case .incomplete(let node): throw .membersUnknown(node: node)
         case .complete(let members): try update(members)
         }
@@ -83,8 +83,8 @@ struct MemberFile {
             let former = try Self.content(of: path)
             var content = Array(text.utf8)
             if lines.isHosts {
-                guard former?.prefix(4).contains(0) != true else { throw .notUTF8(path: path) }
-                content = HostsBlock.put(text, into: former ?? [])
+                guard let hosts = InputFile.text(former ?? []) else { throw .notUTF8(path: path) }
+                content = HostsBlock.put(text, into: Array(hosts.utf8))
             }
             guard content != former else { return }
             try owed?.record()

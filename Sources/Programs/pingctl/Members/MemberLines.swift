@@ -43,7 +43,7 @@ struct MemberLines: Equatable {
         }
 
         /// `nil` if the member has no such tag, or does not tell; reads its first instance.
-        func value(of member: MemberBody, service: ServiceName? = nil) -> String? {
+        func value(of member: MemberBody) -> String? {
             let address = HostPort(authority: member.address)
             switch self {
             case .name: return member.name
@@ -55,14 +55,7 @@ struct MemberLines: Equatable {
             case .http: return member.http
             case .instance: return member.instances?.first?.id ?? InstanceID.standard.text
             case .weight: return "\(member.instances?.first?.weight ?? ServiceOffer.standardWeight)"
-            case .service:
-                if let instances = member.instances { return instances.first?.address }
-                // A node of 0.3.0 lists no instances.
-                let tag = Field.meta(ServiceTag.name).value(of: member) ?? ""
-                let offer = ServiceTag.offers(in: tag).first { $0.name == service }
-                return offer?.endpoint.map {
-                    HostPort.text(host: $0.host ?? Field.ip.value(of: member) ?? "", port: $0.port)
-                }
+            case .service: return member.instances?.first?.address
             case .meta(let key):
                 guard case .object(let tags) = member.meta else { return nil }
                 return tags.first { $0.key == key }?.value.plainText
@@ -82,8 +75,6 @@ struct MemberLines: Equatable {
     private let lines: [[Piece]]
     /// Whether names must be those of hosts.
     let isHosts: Bool
-    /// The service whose address `{{service}}` is.
-    private var service: ServiceName?
 
     /// `ADDRESS NAME`, as in hosts(5).
     static let hosts = MemberLines(
@@ -113,12 +104,9 @@ struct MemberLines: Equatable {
         self.init(lines: lines, isHosts: false)
     }
 
-    /// Reads the template in a file, as any editor has saved it; `-` is standard input.
+    /// Reads the template in a file; `-` is standard input.
     init(file path: String) throws(PingctlError) {
-        let bytes = SavedText.utf8(try InputFile.named(path, limitBytes: Self.fileLimitBytes))
-        guard let text = String(validating: bytes, as: UTF8.self) else {
-            throw .notUTF8(path: path)
-        }
+        let text: String = try InputFile.text(named: path, limitBytes: Self.fileLimitBytes)
         do {
             try self.init(template: text)
         } catch {
@@ -126,17 +114,14 @@ struct MemberLines: Equatable {
         }
     }
 
-    /// The same lines for the instances of the service that `--service` names.
-    func showing(_ name: String?) throws(PingctlError) -> MemberLines {
+    /// Refuses the placeholders of instances unless `--service` names a service.
+    func check(service name: String?) throws(PingctlError) {
         guard name != nil || !lines.joined().contains(where: Field.ofInstances.contains) else {
             throw .invalidTemplate(
                 source: "-o",
                 reason: "{{instance}}, {{weight}} or {{service}} needs --service NAME"
             )
         }
-        var lines = self
-        lines.service = name.flatMap { ServiceName($0) }
-        return lines
     }
 
     private static func pieces(of row: String) throws(Malformed) -> [Piece] {
@@ -206,7 +191,7 @@ struct MemberLines: Equatable {
             switch piece {
             case .text(let plain): text += plain
             case .field(let field):
-                guard let value = field.value(of: member, service: service), !value.isEmpty else {
+                guard let value = field.value(of: member), !value.isEmpty else {
                     throw Omission(reason: nil)
                 }
                 guard Self.isHarmless(value) else {

@@ -8,46 +8,18 @@ enum MemberList {
     /// Other members may be missing, although they are alive.
     case incomplete(node: String)
 
-    /// Judges an answer to `GET /members` with this query.
-    init(
-        _ answer: NodeClient.DecodedReply<MembersBody>,
-        _ query: QueryText,
-        _ client: NodeClient
-    ) throws(PingctlError) {
-        let incomplete = MemberList.incomplete(node: answer.body.viewer)
-        if let isComplete = answer.body.complete {
-            self = isComplete ? .complete(answer.body) : incomplete
-        } else if try Self.hasJoined(client) {
-            // The node may have joined after it has answered.
-            self = .complete(try client.ask("/members" + query.text, for: MembersBody.self).body)
-        } else {
-            self = incomplete
-        }
+    init(_ members: MembersBody) {
+        self = members.complete ? .complete(members) : .incomplete(node: members.viewer)
     }
 
     /// A warning for people who read the list; `nil` unless the list is known to be incomplete.
-    static func warning(
-        about answer: NodeClient.DecodedReply<MembersBody>,
-        _ client: NodeClient
-    ) -> String? {
-        let isComplete = answer.body.complete ?? (try? hasJoined(client))
-        guard isComplete == false else { return nil }
-        guard !answer.body.localName.isEmpty else {
+    static func warning(about members: MembersBody) -> String? {
+        guard !members.complete else { return nil }
+        guard !members.localName.isEmpty else {
             return "no member answers the observer, so the list may be old; see pingctl status"
         }
-        return "\(answer.body.localName) has not found its cluster yet, so members may be "
-            + "missing; see pingctl status"
-    }
-
-    /// Asks an older node; true also if the way to the node does not lead to `/readyz`.
-    private static func hasJoined(_ client: NodeClient) throws(PingctlError) -> Bool {
-        do {
-            let health = try client.ask("/readyz", for: HealthBody.self, accepting: [503])
-            return health.body.reason != ReleasedWords.notJoined
-        } catch {
-            guard !error.mayPass else { throw error }
-            return true
-        }
+        return "\(members.localName) has not found its cluster yet, so members may be missing; "
+            + "see pingctl status"
     }
 }
 

@@ -3,6 +3,8 @@
 import Findings
 import GatewayAPI
 import JSONText
+import MemberTraits
+import TextForms
 
 /// `pingctl members NAME`: one member in full, from GET /members/{name}.
 enum MemberReport {

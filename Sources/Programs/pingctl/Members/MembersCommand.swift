@@ -4,6 +4,7 @@ import ArgumentParser
 import Findings
 import GatewayAPI
 import JSONText
+import MemberTraits
 
 /// `pingctl members`: GET /members, once or for every change.
 struct MembersCommand: ClientCommand {
@@ -13,7 +14,7 @@ struct MembersCommand: ClientCommand {
         discussion: """
             Dead members are listed for 72h, and members that left for 24h (pingd --keep-dead, \
             --keep-left). If you name members, each is shown in full, with its latest changes and \
-            their causes.
+            their causes. The exit code is 2 while the node has not found its cluster.
 
             --watch shows every change until you press Ctrl-C. On a terminal it redraws the list; \
             elsewhere it adds a line for each member that changed, or with -o json the whole list.
@@ -150,15 +151,17 @@ struct MembersCommand: ClientCommand {
         guard clients.count == 1 else {
             let target = "/members" + filter.text
             let answers = try NodeClient.askEach(clients, target, for: MembersBody.self)
-            for (client, answer) in zip(clients, answers) {
-                if let answer = try? answer.result.get() { warn(about: answer, client, session) }
+            let warnings: [String] = answers.compactMap {
+                (try? $0.result.get().body).flatMap(MemberList.warning)
             }
-            return try session.showEach(answers) { shown in
+            warnings.forEach(session.console.complain)
+            let status: ExitStatus = try session.showEach(answers) { shown in
                 let members = shown.flatMap(\.body.members)
                 var table = MemberColumns(session.console, for: members, namesNodes: true)
                 let rows = shown.flatMap { node, body in body.members.map { (node, $0) } }
                 return table.rendered(rows)
             }
+            return status == .done && !warnings.isEmpty ? .partly : status
         }
         let answer = try clients[0].ask("/members" + filter.text, for: MembersBody.self)
         var table = MemberColumns(session.console, for: answer.body.members)
@@ -166,8 +169,12 @@ struct MembersCommand: ClientCommand {
         if !isDrawn {
             session.show(answer.bytes, listing: "members") { table.rendered(answer.body.members) }
         }
-        warn(about: answer, clients[0], session)
-        if watch { try follow(clients[0], from: answer.body, isDrawn: isDrawn, &table, session) }
+        MemberList.warning(about: answer.body).map(session.console.complain)
+        if watch {
+            try follow(clients[0], from: answer.body, isDrawn: isDrawn, &table, session)
+        } else if !answer.body.complete {
+            return .partly
+        }
         if let name, answer.body.members.isEmpty {
             session.console.complain("no member matches \"\(name)\"; see pingctl members")
             return .no
@@ -175,20 +182,12 @@ struct MembersCommand: ClientCommand {
         return .done
     }
 
-    private func warn(
-        about answer: NodeClient.DecodedReply<MembersBody>,
-        _ client: NodeClient,
-        _ session: CommandContext
-    ) {
-        MemberList.warning(about: answer, client).map(session.console.complain)
-    }
-
     private func write(
         _ lines: MemberLines,
         _ client: NodeClient,
         _ session: CommandContext
     ) throws(PingctlError) -> ExitStatus {
-        let lines = try lines.showing(service)
+        try lines.check(service: service)
         var file = try MemberFile(lines, path: output.file, command: command, client, session)
         guard watch else { return try file.write(filter) }
         return try file.follow(filter, staying.reconnection(session.console))

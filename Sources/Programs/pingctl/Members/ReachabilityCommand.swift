@@ -44,7 +44,7 @@ struct ReachabilityCommand: NodeCommand {
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         node.pool.output = session.console
         let known = try node.ask("/members?state=alive,suspect", for: MembersBody.self).body
-        guard known.complete != false else { throw .membersUnknown(node: known.viewer) }
+        guard known.complete else { throw .membersUnknown(node: known.viewer) }
         let names = known.members.filter { !$0.isSelf }.map(\.name)
         let reachability = try probe(names, node, session)
         show(reachability, names, session)

@@ -8,7 +8,7 @@ import GatewayAPI
 struct WaitCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "wait",
-        abstract: "Waits until members are alive, or until all is well.",
+        abstract: "Waits until members are alive, or until status finds no problems.",
         discussion: """
             Prints nothing when all that is asked for holds. If --timeout ends first, pingctl says \
             what is missing, and the exit code is 1. It also waits for a node that does not \
@@ -41,7 +41,7 @@ struct WaitCommand: ClientCommand {
     var member: [String] = []
 
     @Flag(
-        help: "Waits until pingctl status says that all is well, as before stopping the next host."
+        help: "Waits until pingctl status finds no problems, as before stopping the next host."
     )
     var well: Bool = false
 
@@ -85,7 +85,7 @@ struct WaitCommand: ClientCommand {
             guard let lack else { return .done }
             let rest = deadline - .now
             guard rest >= .milliseconds(1) else {
-                let words = waitsForMembers ? lack : "not all is well"
+                let words = waitsForMembers ? lack : "status is not well"
                 let detail = waitsForMembers ? "" : " (\(lack))"
                 session.console.complain(
                     "\(words) after \(connection.timeout.text)\(detail); see pingctl status"
@@ -103,9 +103,9 @@ struct WaitCommand: ClientCommand {
 
     /// The first reason against "well"; `nil` if all is well.
     private static func trouble(in status: StatusBody) -> String? {
-        guard Verdict(status.verdict, ok: status.ok) != .well else { return nil }
+        guard status.verdict != .well else { return nil }
         let sentence: String? =
-            status.findings.first { !$0.isNote }?.summary ?? status.unchecked?.first
+            status.findings.first { !$0.isNote }?.summary ?? status.unchecked.first
         return sentence.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 } ?? "not known"
     }
 
@@ -118,7 +118,7 @@ struct WaitCommand: ClientCommand {
         let away = member.filter { !alive.contains($0) }
         guard away.isEmpty else { return "not alive: \(away.joined(separator: ", "))" }
         // What follows would be refused, if only for seconds.
-        let isSearching = list.complete == false && list.counts.alive > 1
+        let isSearching = !list.complete && list.counts.alive > 1
         return isSearching ? "the node is still looking for members" : nil
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import TextForms
 
 /// Finds out what has become of the pending copies in the stored response to a durable batch.
 struct BatchReceipts {

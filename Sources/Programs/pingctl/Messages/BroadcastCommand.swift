@@ -208,4 +208,11 @@ extension InputFile {
             }
         }
     }
+
+    static func text(named path: String, limitBytes: Int) throws(PingctlError) -> String {
+        guard let text = text(try named(path, limitBytes: limitBytes)) else {
+            throw .notUTF8(path: path == "-" ? "standard input" : path)
+        }
+        return text
+    }
 }

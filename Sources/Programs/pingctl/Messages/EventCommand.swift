@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import TextForms
 
 /// `pingctl event`: POST /events/{name}.
 struct EventCommand: NodeCommand {
@@ -37,7 +38,7 @@ struct EventCommand: NodeCommand {
     var connection: ConnectionOptions
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let answer = try node.askRecent(
+        let answer = try node.ask(
             "/events/" + PercentEncoding.encode(name) + (coalesce ? "?coalesce=true" : ""),
             uploading: .bytes(try payload.bytes()),
             for: EventResultBody.self

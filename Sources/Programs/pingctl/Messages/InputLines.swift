@@ -4,8 +4,8 @@ import Glibc
 
 /// Reads a file or a pipe line by line, and tells when the next line would have to be waited for.
 ///
-/// The LF or CRLF of each line is removed, and empty lines are counted and skipped. `InputDecoder`
-/// deals with the encoding.
+/// The LF or CRLF of each line is removed, and empty lines are counted and skipped. All other bytes
+/// stay as they are.
 final class InputLines {
     struct Line: Equatable {
         /// Counts from 1.
@@ -22,7 +22,6 @@ final class InputLines {
     /// What `Signals.watch` returned: SIGINT and SIGTERM end a wait.
     var signals: Int32?
     private let descriptor: Int32
-    private var decoder = InputDecoder()
     /// The last byte of a line.
     private var lineEnd: UInt8 = 0x0A
     private var buffer: [UInt8] = []
@@ -57,9 +56,6 @@ final class InputLines {
     func next(waits: Bool) throws(PingctlError) -> Line? {
         while true {
             let feed = buffer[searched...].firstIndex(of: lineEnd)
-            guard feed != nil || !decoder.isInvalid else {
-                throw .notUTF8(path: number == 0 ? name : "line \(number + 1) of \(name)")
-            }
             if let end = feed ?? (hasEnded && start < buffer.count ? buffer.count : nil) {
                 if let line = takeLine(upTo: end) { return line }
                 continue
@@ -111,12 +107,18 @@ final class InputLines {
         let failure = withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.pieceBytes) {
             let count = read(descriptor, $0.baseAddress, $0.count)
             guard count >= 0 else { return errno }
-            decoder.decode(UnsafeBufferPointer(rebasing: $0[..<count]), to: &buffer)
+            buffer += $0[..<count]
             hasEnded = count == 0
             return 0
         }
         guard [0, EINTR, EAGAIN].contains(failure) else {
             throw .unreadableFile(path: name, errno: failure)
+        }
+        // PowerShell writes UTF-16, which would be cut in the middle of its characters. It begins
+        // with its mark, or with a character that has a zero byte.
+        let first: ArraySlice<UInt8> = buffer.prefix(2)
+        if number == 0, first == [0xFF, 0xFE] || first == [0xFE, 0xFF] || first.contains(0) {
+            throw .notUTF8(path: name)
         }
         chooseLineEnd()
     }

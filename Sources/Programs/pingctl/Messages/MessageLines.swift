@@ -52,7 +52,7 @@ struct MessageLines: LineDestination {
         var attempt: Int = 1
         var hasComplained: Bool = false
         let upload: Upload = batch.upload(to: address)
-        let last: Answer? = poster.post(upload, to: target, key: key) { (answer: Answer) in
+        return poster.post(upload, to: target, key: key) { (answer: Answer) in
             if let key, answer.isReplay, answer.hasReachedNobody, attempt < Self.attemptLimit {
                 attempt += 1
                 return .underKey("\(key)-\(attempt)")
@@ -66,9 +66,6 @@ struct MessageLines: LineDestination {
             }
             return .after(.seconds(1))
         }
-        // An older node takes the path for that of a receipt.
-        guard case .failure(let error)? = last?.result, error.isUnknownRoute else { return last }
-        return Answer(result: .failure(.outdated(node.server)))
     }
 
     mutating func add(
@@ -132,16 +129,15 @@ struct MessageLines: LineDestination {
         case "overloaded": time < outgoing.timeout
         // The first request has the same timeout, and has begun earlier.
         case "idempotency-key-in-flight": time < outgoing.timeout + NodeClient.grace
-        // An empty list means a full disk; a node of 0.3.0 sends no list for a full share.
-        case "outbox-full": problem.members != [] && areAlive(problem.members ?? outgoing.to)
+        // An empty list means a full disk.
+        case "outbox-full": problem.members.map { !$0.isEmpty && areAlive($0) } == true
         default: false
         }
     }
 
-    /// Whether these members take messages, so that their outbox empties; without names, all.
+    /// Whether these members take messages, so that their outbox empties.
     private func areAlive(_ names: [String]) -> Bool {
         guard let all = try? node.ask("/members", for: MembersBody.self).body else { return false }
-        guard !names.isEmpty else { return all.counts.dead == 0 }
         return names.allSatisfy { name in
             all.members.contains { $0.name == name && ["alive", "suspect"].contains($0.state) }
         }

@@ -173,7 +173,7 @@ final class InboxReader {
     private let node: NodeURL?
     private let console: Console
     private var polling: Polling
-    private var filter: MessageFilter
+    private let filter: MessageFilter
     /// The number of the last message that was read.
     private var place: UInt64?
     /// How many of the newest messages are read, before `place` is known.
@@ -195,18 +195,9 @@ final class InboxReader {
         newest = command.newest
         let isPeeking = command.after == nil && (!command.follow || console.isTerminal)
         filter = MessageFilter(key: command.key, topics: command.topic, isPeeking: isPeeking)
-        polling = Self.polling(for: command, client, of: node, console)
-    }
-
-    private static func polling(
-        for command: MessagesCommand,
-        _ client: NodeClient,
-        of node: NodeURL?,
-        _ console: Console
-    ) -> Polling {
         let following = command.staying.reconnection(console, of: node)
         let once = Reconnection(limit: .zero, complain: console.complain)
-        return Polling(client, command.follow ? following : once)
+        polling = Polling(client, command.follow ? following : once)
     }
 
     var server: NodeURL { client.server }
@@ -215,19 +206,6 @@ final class InboxReader {
     /// Returns the next page if it has come; complains of messages that are missing before it.
     func nextPage(limit: Int) throws(PingctlError) -> NodeClient.DecodedReply<MessagesBody>? {
         guard !isFinished else { return nil }
-        do throws(PingctlError) {
-            return try poll(limit: limit)
-        } catch .problem(let problem) where filter.isPeeking && problem.field == "peek" {
-            // Releases before 0.4.0 lack the parameter, and keep no message for a reader anyway.
-            filter.isPeeking = false
-            polling = Self.polling(for: command, client, of: node, console)
-            return try poll(limit: limit)
-        } catch {
-            throw error
-        }
-    }
-
-    private func poll(limit: Int) throws(PingctlError) -> NodeClient.DecodedReply<MessagesBody>? {
         if let count = newest {
             place = try NewestMessages(client: client, filter: filter).start(count: count)
             newest = nil

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import TextForms
 
 /// `pingctl outbox`: the durable messages that wait at a node.
 struct OutboxCommand: ParsableCommand {
@@ -27,8 +28,9 @@ struct ListOutboxCommand: NodeCommand {
         abstract: "Shows how many durable messages wait for each member, and why.",
         discussion: """
             AGE is that of the oldest message, and EXPIRES is when its --ttl ends. REASON is \
-            sending, member-away, inbox-full (the member's readers are behind) or not-confirmed \
-            (the member is alive, but cannot be reached or cannot store).
+            sending, member-away, inbox-full (the member's readers are behind), unread (the \
+            member has no data directory, and confirms a message when it is read) or \
+            not-confirmed (the member is alive, but cannot be reached or cannot store).
 
             EXAMPLES
               pingctl outbox list
@@ -44,7 +46,7 @@ struct ListOutboxCommand: NodeCommand {
     var connection: ConnectionOptions
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let answer = try node.askRecent("/outbox", for: OutboxBody.self)
+        let answer = try node.ask("/outbox", for: OutboxBody.self)
         session.show(answer.bytes, listing: "recipients") {
             session.console.table(
                 ["TO", "MESSAGES", "BYTES", "AGE", "EXPIRES", "REASON"],
@@ -54,7 +56,8 @@ struct ListOutboxCommand: NodeCommand {
                     return [
                         "\(recipient.name)", "\(recipient.messages)", "\(recipient.bytes)",
                         Table.Cell(ElapsedTime.text(seconds: Double(recipient.ageSeconds))),
-                        Table.Cell(time: recipient.expiresAt),
+                        recipient.expiresAt == OutboxBody.never
+                            ? "never" : Table.Cell(time: recipient.expiresAt),
                         Table.Cell(recipient.reason, colour: isSending ? .green : .yellow),
                     ]
                 }
@@ -98,7 +101,7 @@ struct CancelOutboxCommand: NodeCommand {
     }
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let answer = try node.askRecent(
+        let answer = try node.ask(
             "/outbox/" + PercentEncoding.encode(name),
             method: "DELETE",
             for: CancelledBody.self,

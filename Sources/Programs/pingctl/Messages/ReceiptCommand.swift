@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import TextForms
 
 /// `pingctl receipt`: GET /send/{id}.
 struct ReceiptCommand: NodeCommand {
@@ -90,6 +91,7 @@ extension NodeClient {
         do throws(PingctlError) {
             let answer = try answer(to: outcome.get(), for: SendResultBody.self)
             return answer.body.results.first { $0.error != nil }?.error
+                ?? (answer.body.exitStatus == .tryAgain ? "not confirmed in time" : nil)
         } catch {
             guard case .problem(let problem) = error, problem.code != "unknown-member",
                 let results = problem.results

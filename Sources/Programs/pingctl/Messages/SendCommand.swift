@@ -14,9 +14,9 @@ struct SendCommand: NodeCommand {
         name: "send",
         abstract: "Sends a message to other members, or adds a job to a queue.",
         discussion: """
-            "sent" means that the system of the recipient accepted every byte. "delivered" means \
-            that the recipient stored the message in its inbox; pingd nodes confirm that, other \
-            memberlist nodes do not.
+            pingctl waits until the message is "delivered": the recipient has it in its inbox. \
+            Only pingd nodes confirm that. For other memberlist nodes it waits until the message \
+            is "sent": their system has accepted every byte.
 
             --timeout is the time for the delivery, at most 60s. If it ends first, the exit code \
             is 75 and the delivery goes on; pingctl receipt shows its result.
@@ -96,7 +96,7 @@ struct SendCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Wait until the message is sent, or until it is delivered.",
+            "Wait until the message is sent, or until it is delivered. (default: delivered)",
             valueName: "sent|delivered"
         )
     )
@@ -115,9 +115,9 @@ struct SendCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "With --durable: how long to keep the message, 1s to 168h. (default: 24h) With "
-                + "--queue: how long after its delay the job may start, 1s to 365d. (default: "
-                + "the queue's, or 7d)",
+            "With --durable: how long to keep the message, 1s to 168h. (default: until its "
+                + "recipient is back) With --queue: how long after its delay the job may start, "
+                + "1s to 365d. (default: the queue's, or 7d)",
             valueName: "duration"
         ),
         transform: DurationText.upToAYear
@@ -282,7 +282,14 @@ struct SendCommand: NodeCommand {
             }
             if results.isEmpty { session.console.complain(Self.isAlone) }
             let isKept = durable && wait == nil && answer.body.failed == 0
-            return isKept ? .done : answer.body.exitStatus
+            guard !isKept else { return .done }
+            if answer.body.exitStatus == .tryAgain {
+                session.console.complain(
+                    "not confirmed in time, and may still arrive; see pingctl receipt "
+                        + answer.body.id
+                )
+            }
+            return answer.body.exitStatus
         } catch {
             // In the other formats the sentence on standard error is all.
             if case .problem(let problem) = error, let results = problem.results, !results.isEmpty,

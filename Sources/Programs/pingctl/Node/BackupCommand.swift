@@ -4,7 +4,7 @@ import ArgumentParser
 import Glibc
 import Terminal
 
-/// `pingctl backup`: GET /backup.
+/// `pingctl backup`: POST /backup.
 struct BackupCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "backup",
@@ -50,6 +50,7 @@ struct BackupCommand: ClientCommand {
             if let draft { try draft.write(bytes) } else { session.console.write(bytes) }
         }
         var request = client.request("/backup")
+        request.method = "POST"
         request.accepts = Self.type
         // The node limits the time, which grows with its data.
         request.timeout = nil

@@ -30,8 +30,8 @@ struct RotateKeysCommand: NodeCommand {
             Members that are dead or have left do not get the new key; pingctl names them. Before \
             you start them again, copy the keyring of another member to them.
 
-            A pingd without --keyring loses the new key at its next restart. If you have typed the \
-            command, pingctl then asks first; in a script it warns, and goes on.
+            Each pingd needs --data-dir or --keyring, to keep the new key over a restart. \
+            Otherwise pingctl changes nothing, and exits with 1.
 
             In a Consul cluster, pingctl changes nothing and exits with 1: only consul keyring \
             reaches the WAN pool of the servers too.
@@ -65,13 +65,16 @@ struct RotateKeysCommand: NodeCommand {
             session.console.complain("nothing was changed; to go on nevertheless, add --lan-only")
             return .no
         }
-        session.warn(of: before.body)
-        if before.body.members.contains(where: { $0.saved == false }), ConsequenceOptions.isTyped,
-            !session.console.confirm("They could not join after their next restart. Continue?")
-        {
-            session.console.complain("nothing was changed; first give these members a keyring")
+        let unsaved: [String] = before.body.members.filter { $0.saved == false }.map(\.name)
+        guard unsaved.isEmpty else {
+            session.console.complain(
+                "nothing was changed, because these members would lose the new key at their next "
+                    + "restart: \(unsaved.joined(separator: ", ")); give them a --data-dir or a "
+                    + "--keyring"
+            )
             return .no
         }
+        session.warn(of: before.body)
         var rotation = KeyRotation(of: before.body, at: node, session)
         return try rotation.run() ? .done : .partly
     }
@@ -194,22 +197,14 @@ extension NodeClient {
             "id": id, "scope": "cluster", "force": isForced ? "true" : nil,
             "timeout": memberTimeout.text,
         ])
-        do throws(PingctlError) {
-            // The node asks its members twice.
-            return try ask(
-                "/keys" + query.text,
-                method: method,
-                uploading: upload,
-                for: ClusterKeysBody.self,
-                waiting: memberTimeout + Self.grace * 2
-            )
-        } catch {
-            // The first release of pingd refuses the parameters.
-            guard case .problem(let problem) = error, problem.code == "invalid-request",
-                problem.field == "scope"
-            else { throw error }
-            throw .outdated(server)
-        }
+        // The node asks its members twice.
+        return try ask(
+            "/keys" + query.text,
+            method: method,
+            uploading: upload,
+            for: ClusterKeysBody.self,
+            waiting: memberTimeout + Self.grace * 2
+        )
     }
 }
 
@@ -269,7 +264,7 @@ extension CommandContext {
         if !unsaved.isEmpty {
             sentences.append(
                 "these members lose the change when they restart, because they have no file for "
-                    + "their keys (pingd --keyring): \(unsaved.joined(separator: ", "))"
+                    + "their keys (pingd --data-dir): \(unsaved.joined(separator: ", "))"
             )
         }
         let untold = body.members.filter { member in
@@ -282,7 +277,7 @@ extension CommandContext {
                     + untold.map(\.name).joined(separator: ", ")
             )
         }
-        for (names, words) in [(body.dead, "dead"), (body.left ?? [], "stopped")]
+        for (names, words) in [(body.dead, "dead"), (body.left, "stopped")]
         where !names.isEmpty {
             sentences.append(
                 "these \(words) members still have their old keys; copy the keyring of another "

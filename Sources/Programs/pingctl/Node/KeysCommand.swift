@@ -227,7 +227,7 @@ extension CommandContext {
         show(answer)
         if !answer.body.saved {
             console.complain(
-                "this lasts until the node ends: it has no file for its keys (pingd --keyring)"
+                "this lasts until the node ends: it has no file for its keys (pingd --data-dir)"
             )
         }
         return .done
@@ -245,8 +245,7 @@ enum KeyFile {
     ///
     /// Checked here, so that another file, perhaps with another secret, is not sent to the node.
     static func installation(of path: String) throws(PingctlError) -> [UInt8] {
-        let line = SavedText.utf8(try InputFile.named(path, limitBytes: fileLimitBytes)).trimmed
-        let text = String(decoding: line, as: UTF8.self)
+        let text: String = try InputFile.text(named: path, limitBytes: fileLimitBytes).trimmed
         guard let key = Data(base64Encoded: text), sizes.contains(key.count) else {
             throw .invalidKey(path: path)
         }
@@ -271,10 +270,8 @@ enum KeyFile {
         )
     }
 
-    /// A new key, by the system's source of randomness (getrandom(2)).
+    /// A new key in base64.
     static func generated(bytes count: Int) -> String {
-        var random = SystemRandomNumberGenerator()
-        let bytes = (0..<count).map { _ in UInt8.random(in: .min ... .max, using: &random) }
-        return Base64.encode(bytes)
+        Base64.encode(KeyringText.generated(bytes: count))
     }
 }

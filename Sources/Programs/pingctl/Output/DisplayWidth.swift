@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CLinux
+
 /// How many columns a terminal gives a text.
 enum DisplayWidth {
-    /// East Asian wide and fullwidth blocks (Unicode UAX #11), enough for names.
-    private static let wide: [ClosedRange<UInt32>] = [
-        0x1100...0x115F, 0x2E80...0x303E, 0x3041...0x33FF, 0x3400...0x4DBF, 0x4E00...0x9FFF,
-        0xA000...0xA4CF, 0xA960...0xA97F, 0xAC00...0xD7A3, 0xF900...0xFAFF, 0xFE10...0xFE19,
-        0xFE30...0xFE6F, 0xFF00...0xFF60, 0xFFE0...0xFFE6, 0x20000...0x3FFFD,
-    ]
-
     static func columns(of text: String) -> Int {
         var text: String = text
         return text.withUTF8 { $0.allSatisfy { $0 < 0x80 } }
@@ -67,19 +62,15 @@ enum DisplayWidth {
     private static func columns(of character: Character) -> Int {
         var widest = 0
         for scalar in character.unicodeScalars {
-            // Variation selector 16 asks for the emoji's wide form.
-            if scalar.value == 0xFE0F { return 2 }
+            // Variation selector 16 asks for an emoji's wide form. Regional letters make a flag.
+            if scalar.value == 0xFE0F || 0x1F1E6...0x1F1FF ~= scalar.value { return 2 }
             widest = max(widest, columns(of: scalar))
         }
         return widest
     }
 
     private static func columns(of scalar: Unicode.Scalar) -> Int {
-        if scalar.value < 0x300 { return 1 }
-        if scalar.properties.isEmojiPresentation { return 2 }
-        switch scalar.properties.generalCategory {
-        case .nonspacingMark, .enclosingMark, .format: return 0
-        default: return wide.contains { $0.contains(scalar.value) } ? 2 : 1
-        }
+        let width = Int(clinux_character_width(scalar.value))
+        return width < 0 ? 1 : width
     }
 }

@@ -101,7 +101,9 @@ final class PingRun {
             sequence: round,
             value: .random(in: Self.values)
         )
-        let outgoing = SendRequestText(to: [member], isBestEffort: false, timeout: client.timeout)
+        var outgoing = SendRequestText(to: [member], isBestEffort: false, timeout: client.timeout)
+        // The pong is the confirmation, and has a time limit of its own.
+        outgoing.wait = "sent"
         let (target, upload) = outgoing.request(carrying: .keyValue(key: "ping", value: ping.value))
         var request = client.request(target, uploading: upload, waiting: NodeClient.grace)
         request.toleratesRepetition = true

@@ -149,7 +149,7 @@ private struct QueuePoll {
             return page
         } catch {
             polling.cancel()
-            throw link.client.explainingAge(error)
+            throw error
         }
     }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import JobQueue
 
 /// Extends, acknowledges and releases the leases of a worker, without waiting for any request.
 ///
@@ -47,13 +46,6 @@ final class JobLeases {
         var isLost: Bool = false
     }
 
-    private enum Answer {
-        /// The request was carried out; these leases were over.
-        case expired(Set<String>)
-        /// The release must be repeated without its `Failure`.
-        case tooOld
-    }
-
     /// The requests of one kind.
     private struct Channel {
         let report: Report
@@ -76,7 +68,6 @@ final class JobLeases {
     private var channels: [Channel]
     /// The duration of the latest leases, which is also that of the next extension.
     private(set) var duration: Duration = ConsumerOptions.usualLease
-    private var hasReportedOldNode: Bool = false
     /// The first error that a request was given up for.
     private(set) var failure: PingctlError?
 
@@ -102,7 +93,7 @@ final class JobLeases {
         }.min()
     }
 
-    /// Reads how long the leases of a page last; a node of 0.5.0 does not say, and has no settings.
+    /// Reads how long the leases of a page last.
     func learnDuration(from page: LeasedJobsBody) {
         let allowed: ClosedRange<Duration> = QueueOption.lease.range
         let said: Duration? = page.leaseSeconds.map { .seconds(min(max(0, $0), 86_400)) }
@@ -177,11 +168,11 @@ final class JobLeases {
         }
         let sent: Channel = channel
         do throws(PingctlError) {
-            let answer: Answer? = try channel.polling.advance(request(of: sent)) {
+            let expired: Set<String>? = try channel.polling.advance(request(of: sent)) {
                 reply throws(PingctlError) in
                 try read(reply, to: sent)
             }
-            guard case .expired(let expired)? = answer, let sentAt else { return }
+            guard let expired, let sentAt else { return }
             for token in sent.tokens {
                 complete(sent, token, sentAt: sentAt, hasExpired: expired.contains(token))
             }
@@ -216,36 +207,15 @@ final class JobLeases {
         return link.request(route, query, uploading: .json(Array((body + "}").utf8)))
     }
 
-    private func read(_ reply: HTTPReply, to sent: Channel) throws(PingctlError) -> Answer {
+    /// Returns the leases that were over.
+    private func read(_ reply: HTTPReply, to sent: Channel) throws(PingctlError) -> Set<String> {
         do throws(PingctlError) {
-            let body = try link.client.answer(to: reply, for: TokensResultBody.self).body
-            return .expired(Set(body.expired))
+            return Set(try link.client.answer(to: reply, for: TokensResultBody.self).body.expired)
+        } catch .problem(let problem) where problem.code == "lease-expired" {
+            return Set(sent.tokens)
         } catch {
-            guard case .problem(let problem) = error else { throw error }
-            if problem.code == "lease-expired" { return .expired(Set(sent.tokens)) }
-            let isOldHolder: Bool = problem.code == "holder-outdated"
-            guard sent.failure != Failure(), isOldHolder || problem.refusesName else { throw error }
-            simplify(sent, for: isOldHolder ? "the holder of \(queue)" : "the node")
-            return .tooOld
+            throw error
         }
-    }
-
-    /// Leaves out of a release what a node or a holder of 0.5.0 refuses, and says so.
-    private func simplify(_ sent: Channel, for member: String) {
-        for token in sent.tokens {
-            guard let lease = leases[token] else { continue }
-            leases[token]?.failure = Failure()
-            guard sent.failure.isFinal else { continue }
-            link.console.complain(
-                "job \(lease.id) may be retried all the same: \(member) is too old for "
-                    + "--no-retry-exit; upgrade it to pingd 0.6.0"
-            )
-        }
-        guard !sent.failure.isFinal, !hasReportedOldNode else { return }
-        hasReportedOldNode = true
-        link.console.complain(
-            "\(member) is too old to keep the errors of jobs; upgrade it to pingd 0.6.0"
-        )
     }
 
     private func complete(

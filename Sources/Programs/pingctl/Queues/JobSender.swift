@@ -4,7 +4,6 @@ import ArgumentParser
 import Determinism
 import GatewayAPI
 import JSONText
-import JobQueue
 import TextForms
 
 /// The options of `pingctl send` that make jobs of its messages.
@@ -98,9 +97,7 @@ struct JobSender {
     private static let usualTimeout: Duration = .seconds(30)
     private static let backoff = Backoff(.milliseconds(100), atMost: .seconds(2))
     /// Refusals that last until an operator or a worker acts.
-    private static let lasting: Set<String> = [
-        "no-holder", "too-few-holders", "queue-full", "holder-outdated",
-    ]
+    private static let lasting: Set<String> = ["no-holder", "too-few-holders", "queue-full"]
 
     /// The user's idempotency key, or a random one.
     let key: String
@@ -190,7 +187,7 @@ struct JobSender {
         guard let last else { return nil }
         // The replay of a request of this run is no news to the user.
         return Answer(
-            result: last.result.mapError(poster.node.explainingAge),
+            result: last.result,
             isReplay: last.isReplay && isKeyGiven && !wasInDoubt
         )
     }

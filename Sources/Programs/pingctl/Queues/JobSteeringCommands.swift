@@ -235,10 +235,10 @@ struct PurgeQueueCommand: QueueControlCommand {
         }
         let list: String = Payload.array(of: states.map(\.rawValue))
         let target: String = queue.path + "/purge"
-        var sum = PurgedJobsBody(queue: queue.name)
+        var sum = PurgedJobsBody(queue: queue.name, cutoff: "")
         repeat {
             let deleted: Int = sum.deleted
-            let cutoff: String = sum.cutoff.map { ",\"cutoff\":" + Payload.quoted($0) } ?? ""
+            let cutoff: String = sum.more ? ",\"cutoff\":" + Payload.quoted(sum.cutoff) : ""
             let body: String = "{\"states\":\(list)\(cutoff)}"
             do throws(PingctlError) {
                 sum = try queues.ask(target, sending: body, for: PurgedJobsBody.self).body

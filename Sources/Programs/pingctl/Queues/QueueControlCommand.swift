@@ -50,19 +50,15 @@ final class QueueAnswers {
         sending json: String? = nil,
         for type: Body.Type
     ) throws(PingctlError) -> NodeClient.DecodedReply<Body> {
-        do throws(PingctlError) {
-            let answer = try node.ask(
-                target,
-                method: method,
-                uploading: json.map { .json(Array($0.utf8)) },
-                for: type,
-                waiting: Self.workTime + NodeClient.grace
-            )
-            missing.formUnion(answer.body.missingMembers)
-            return answer
-        } catch {
-            throw node.explainingAge(error, of: target)
-        }
+        let answer = try node.ask(
+            target,
+            method: method,
+            uploading: json.map { .json(Array($0.utf8)) },
+            for: type,
+            waiting: Self.workTime + NodeClient.grace
+        )
+        missing.formUnion(answer.body.missingMembers)
+        return answer
     }
 
     func report(_ doubt: String = usualDoubt, to console: Console) {
@@ -83,7 +79,7 @@ extension QueueBody: PartialAnswer { var missingMembers: [String] { notKnown ?? 
 extension JobBody: PartialAnswer { var missingMembers: [String] { notKnown ?? [] } }
 extension JobPageBody: PartialAnswer { var missingMembers: [String] { notKnown } }
 extension DeadJobsBody: PartialAnswer { var missingMembers: [String] { notKnown } }
-extension DeadJobsResultBody: PartialAnswer { var missingMembers: [String] { notKnown ?? [] } }
+extension DeadJobsResultBody: PartialAnswer { var missingMembers: [String] { notKnown } }
 extension SteeredJobsBody: PartialAnswer { var missingMembers: [String] { notKnown } }
 extension PurgedJobsBody: PartialAnswer { var missingMembers: [String] { notKnown } }
 extension QueueSettingsBody: PartialAnswer { var missingMembers: [String] { notKnown ?? [] } }

@@ -37,38 +37,3 @@ struct QueueArgument: ParsableArguments {
 
     func validate() throws { try QueueNames.check(name) }
 }
-
-extension NodeClient {
-    /// Asks a route of job queues; the error names a node that is too old for them.
-    func askQueues<Body>(
-        _ target: String,
-        uploading upload: Upload? = nil,
-        for type: Body.Type,
-        waiting extra: Duration = .zero
-    ) throws(PingctlError) -> DecodedReply<Body> {
-        do throws(PingctlError) {
-            return try ask(target, uploading: upload, for: type, waiting: extra + Self.grace)
-        } catch {
-            throw explainingAge(error)
-        }
-    }
-
-    /// The same for a route that may have come with a later release than the queues.
-    func explainingAge(_ error: PingctlError, of target: String) -> PingctlError {
-        let route: Substring? = target.prefix { $0 != "?" }.split(separator: "/").dropFirst(2).first
-        guard let route, !["dead", "retry", "discard"].contains(route) else {
-            return explainingAge(error)
-        }
-        guard error.isUnknownRoute else { return error }
-        guard route != "free" else { return .outdated(server) }
-        let node: SelfBody? = try? ask("/self", for: SelfBody.self).body
-        return .noSteering(server, name: node?.name, version: node?.version)
-    }
-
-    /// Replaces the 404 of a node that has no routes for job queues.
-    func explainingAge(_ error: PingctlError) -> PingctlError {
-        guard error.isUnknownPath else { return error }
-        let node: SelfBody? = try? ask("/self", for: SelfBody.self).body
-        return .noQueues(server, name: node?.name, version: node?.version)
-    }
-}

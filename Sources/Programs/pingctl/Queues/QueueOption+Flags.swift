@@ -2,7 +2,6 @@
 
 import ArgumentParser
 import GatewayAPI
-import JobQueue
 
 /// The options of a queue as flags.
 extension QueueOption<Duration> {

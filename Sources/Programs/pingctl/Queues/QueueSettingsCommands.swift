@@ -2,7 +2,6 @@
 
 import ArgumentParser
 import GatewayAPI
-import JobQueue
 
 /// `pingctl queues settings`: GET or PATCH /queues/{name}/settings.
 struct QueueSettingsCommand: QueueControlCommand {
@@ -83,11 +82,11 @@ struct QueueSettingsCommand: QueueControlCommand {
                     ("paused", settings.paused ? "true" : nil, "false"),
                 ] + (settings.sqsWait.map { [("sqsWait", $0, nil)] } ?? [])
                 + (settings.maxWait.map { [("max-wait", $0, nil)] } ?? [])
+                + (settings.deadLetterQueue.map { [("deadLetterQueue", $0, nil)] } ?? [])
             return session.console.table(
                 ["NAME", "VALUE", "SOURCE"],
                 rows.map { row -> [Table.Cell] in
                     let source: Table.Cell = row.value == nil ? "default" : "queue"
-                    // A node of an earlier release does not tell its defaults.
                     let value: String = row.value ?? row.usual ?? "?"
                     return [Table.Cell(row.name), Table.Cell(value), source]
                 }

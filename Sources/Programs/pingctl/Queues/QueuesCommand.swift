@@ -22,7 +22,10 @@ struct QueuesCommand: ParsableCommand {
               pingctl queues retry orders --all
               pingctl queues drain
             """,
-        subcommands: [ListQueuesCommand.self] + steering + [
+        subcommands: [
+            ListQueuesCommand.self, ListJobsCommand.self, ShowJobCommand.self, RunJobsCommand.self,
+            FreeJobsCommand.self, CancelJobsCommand.self, PurgeQueueCommand.self,
+            QueueSettingsCommand.self, PauseQueueCommand.self, UnpauseQueueCommand.self,
             DeadJobsCommand.self, RetryJobsCommand.self, DiscardJobsCommand.self,
             DrainQueuesCommand.self, ResumeQueuesCommand.self,
         ],
@@ -31,29 +34,6 @@ struct QueuesCommand: ParsableCommand {
 
     /// The most jobs or ids that a node gives or takes at once.
     static let pageLimit: Int = 1_000
-
-    /// The commands that 0.5.0 did not have, and whose names it took for those of queues.
-    private static var steering: [any ParsableCommand.Type] {
-        [
-            ListJobsCommand.self, ShowJobCommand.self, RunJobsCommand.self, FreeJobsCommand.self,
-            CancelJobsCommand.self,
-            PurgeQueueCommand.self, QueueSettingsCommand.self, PauseQueueCommand.self,
-            UnpauseQueueCommand.self,
-        ]
-    }
-
-    static func isSteering(_ word: String) -> Bool {
-        steering.contains { $0.configuration.commandName == word }
-    }
-
-    /// Reads `queues jobs` without a further name as 0.5.0 did: it lists the queue called `jobs`.
-    static func listing(in arguments: [String]) -> ListQueuesCommand? {
-        guard arguments.count > 1, arguments[0] == configuration.commandName,
-            isSteering(arguments[1])
-        else { return nil }
-        let words: [String] = [arguments[0], "list"] + arguments.dropFirst()
-        return (try? PingctlCommand.parseAsRoot(words)) as? ListQueuesCommand
-    }
 }
 
 /// `pingctl queues list`: GET /queues, or GET /queues/{name}.
@@ -104,11 +84,9 @@ struct ListQueuesCommand: QueueControlCommand {
             session.show(answer.bytes, listing: "queues") { Self.table(all, for: console) }
         }
         for sentence in all.queues.flatMap(Self.notes) { console.complain(sentence) }
-        if let name, QueuesCommand.isSteering(name), all.queues.allSatisfy({ $0.bytes == 0 }) {
-            console.complain(
-                "this is the queue called \(name); the command of that name is pingctl queues "
-                    + "\(name) QUEUE"
-            )
+        for queue in all.queues where name != nil || queue.dead > 0 {
+            guard let target = queue.settings?.deadLetterQueue else { continue }
+            console.complain("the dead letters of \(queue.name) move to the queue \(target)")
         }
         return .done
     }
@@ -196,11 +174,11 @@ struct DrainQueuesCommand: NodeCommand {
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let timeout: Duration = connection.givenTimeout ?? Self.usualTimeout
-        let answer = try node.askQueues(
+        let answer = try node.ask(
             "/jobs/drain" + QueryText(["timeout": timeout.text]).text,
             uploading: .nothing,
             for: HoldingBody.self,
-            waiting: timeout
+            waiting: timeout + NodeClient.grace
         )
         let jobs = answer.body.jobs
         let onlyHere = answer.body.onlyHere
@@ -239,7 +217,12 @@ struct ResumeQueuesCommand: NodeCommand {
     var connection: ConnectionOptions
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let answer = try node.askQueues("/jobs/resume", uploading: .nothing, for: HoldingBody.self)
+        let answer = try node.ask(
+            "/jobs/resume",
+            uploading: .nothing,
+            for: HoldingBody.self,
+            waiting: NodeClient.grace
+        )
         session.show(answer.bytes) {
             guard answer.body.wasHolding != true else {
                 return "this node was not drained; to end a queue's pause, use pingctl queues "

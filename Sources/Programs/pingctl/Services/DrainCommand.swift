@@ -128,7 +128,7 @@ extension NodeClient {
         var query: QueryText = query
         query.append("timeout", wait.text)
         if let id = name.id { query.append("instance", id) }
-        let answer: DecodedReply<DrainBody> = try askRecent(
+        let answer: DecodedReply<DrainBody> = try ask(
             "\(name.servicePath)/\(action)\(query.text)",
             uploading: .nothing,
             for: DrainBody.self,
@@ -136,7 +136,7 @@ extension NodeClient {
         )
         let body: DrainBody = answer.body
         session.show(answer.bytes) {
-            InstanceRows.text(body.instances ?? [body.instance], of: body.service, session.console)
+            InstanceRows.text(body.instances, of: body.service, session.console)
         }
         return body
     }
@@ -174,7 +174,7 @@ struct RetireServiceCommand: NodeCommand {
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let target = "/services/\(name)/retire"
-        let answer = try node.askRecent(target, method: "POST", for: RetirementBody.self)
+        let answer = try node.ask(target, method: "POST", for: RetirementBody.self)
         session.show(answer.bytes) { answer.body.retired ? "\(name) is retired\n" : "" }
         guard !answer.body.retired else { return .done }
         session.console.complain(

@@ -4,6 +4,7 @@ import ArgumentParser
 import GatewayAPI
 import JSONText
 import ServiceRouting
+import TextForms
 
 /// Describes an instance to its node, for `pingctl run` and `pingctl services add`.
 struct InstanceOptions: ParsableArguments {
@@ -46,7 +47,12 @@ struct InstanceOptions: ParsableArguments {
     )
     var check: String?
 
-    @Option(help: ArgumentHelp("Host header of the check.", valueName: "host"))
+    @Option(
+        help: ArgumentHelp(
+            "Host header of the check. (default: a published name)",
+            valueName: "host"
+        )
+    )
     var checkHost: String?
 
     @Option(
@@ -147,7 +153,7 @@ extension NodeClient {
         _ body: [UInt8],
         wait: Duration
     ) throws(PingctlError) -> DecodedReply<OwnInstanceBody> {
-        try askRecent(
+        try ask(
             name.path + QueryText(["timeout": wait > .zero ? wait.text : nil]).text,
             method: "PUT",
             uploading: .json(body),
@@ -169,7 +175,7 @@ extension NodeClient {
             "crashed": end.hasCrashed ? "true" : nil, "stopping": isStopping ? "true" : nil,
             "expected": end.isExpectedBack ? "true" : nil, "served": end.hasServed ? nil : "false",
         ])
-        return try askRecent(
+        return try ask(
             name.path + query.text,
             method: "DELETE",
             for: OwnInstanceBody.self,
@@ -184,12 +190,6 @@ struct InstanceEnd: Equatable {
     var isExpectedBack: Bool = false
     /// False leaves it to the node, which may have seen the instance healthy a moment earlier.
     var hasServed: Bool = true
-
-    /// The same as far as a node up to 0.5.0 or 0.6.0 can be told; `nil` if all of it can.
-    var forEarlierNode: InstanceEnd? {
-        let plain = InstanceEnd(hasCrashed: hasCrashed && hasServed)
-        return plain == self ? nil : plain
-    }
 }
 
 extension OwnInstanceBody {

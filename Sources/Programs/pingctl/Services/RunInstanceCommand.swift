@@ -279,9 +279,7 @@ struct RunInstanceCommand: ClientCommand {
                 "\(command[0]) was not healthy at \(registration.address) after \(wait.text) "
                     + "(--wait)\(unreplaced): \(failureReason)"
             )
-            if failureReason.contains("status 400") {
-                console.complain("if it accepts only its public name, give that with --check-host")
-            }
+            if let hint = RunRegistration.hint(after: failureReason) { console.complain(hint) }
             return ExitStatus.no.rawValue
         case .ended:
             let early: String = registration.hasServed ? "" : " before it was healthy" + unreplaced

@@ -15,6 +15,8 @@ struct RunRegistration {
     private static let shortInterval: Duration = .milliseconds(200)
     /// How long after this run the others may come back to a node that has restarted.
     private static let returnTime: Duration = .seconds(10)
+    /// For so long a failing check is not worth a word.
+    private static let startTime: Duration = .seconds(5)
 
     let name: InstanceArgument
     let address: String
@@ -32,6 +34,7 @@ struct RunRegistration {
     private var laterRuns: [RunID]?
     /// Whether a later run may have been registered before this one.
     private var isOutOfOrder: Bool = false
+    private var toldFailure: String?
     /// The error that was reported last, until the node responds again.
     private var trouble: PingctlError?
 
@@ -96,7 +99,7 @@ struct RunRegistration {
                     as: end
                 )
                 guard answer.body.open > 0 else { return }
-                // A node of 0.4.0 refuses this, and the command must be stopped all the same.
+                // The command must be stopped even if this fails.
                 _ = try? node.remove(
                     name,
                     wait: .milliseconds(1),
@@ -105,13 +108,7 @@ struct RunRegistration {
                 )
                 return console.complain(DrainCommand.sentence(open: answer.body.open, after: wait))
             } catch {
-                if case .problem(let problem) = error {
-                    if problem.status == 404 { return }
-                    if problem.status == 400, let plain = end.forEarlierNode {
-                        end = plain
-                        continue
-                    }
-                }
+                if case .problem(let problem) = error, problem.status == 404 { return }
                 // A node that is leaving still proxies its open requests.
                 guard error.exitStatus == .tryAgain, deadline > .now else {
                     return console.complain("\(error.problem(at: nil)); stopping without a drain")
@@ -138,12 +135,27 @@ struct RunRegistration {
         return answer.body
     }
 
+    /// Says why the check fails, if the command has had a moment to start.
+    private mutating func tell(_ failure: String?) {
+        guard let failure, !hasServed, age >= Self.startTime, age < options.wait,
+            exchange(&toldFailure, with: failure) != failure
+        else { return }
+        console.complain("\(name) is not healthy yet: \(failure)")
+        if let hint = Self.hint(after: failure) { console.complain(hint) }
+    }
+
+    static func hint(after failure: String) -> String? {
+        failure.contains("status 400")
+            ? "if it rejects the check's Host, allow that name, or set one with --check-host" : nil
+    }
+
     private mutating func advance(_ own: OwnInstanceBody) throws(PingctlError) -> StopReason? {
         if let successor = own.replacedBy { return .replaced(by: successor) }
         if let successor = try findSuccessor(at: own.instance.member) {
             return .replaced(by: successor.text)
         }
         guard own.isServing else {
+            tell(own.checkFailure)
             return !hasServed && age >= options.wait ? .unhealthy(own.failureReason) : nil
         }
         if mustReplace, !Signals.haveInterrupted {

@@ -3,6 +3,7 @@
 import ArgumentParser
 import GatewayAPI
 import ServiceRouting
+import TextForms
 
 /// `pingctl services`: the applications beside the members.
 struct ServicesCommand: ParsableCommand {
@@ -61,18 +62,26 @@ struct ListServicesCommand: NodeCommand {
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         guard let name else {
-            let answer = try node.askRecent("/services", for: ServicesBody.self)
+            let answer = try node.ask("/services", for: ServicesBody.self)
             Self.show(answer.body.services, answer.bytes, listing: "services", node, session)
             Self.report(answer.body.notKnown, session.console)
-            return .done
+            return answer.body.complete == false ? Self.reportAlone(session.console) : .done
         }
-        let answer = try node.askRecent(
+        let answer = try node.ask(
             "/services/" + PercentEncoding.encode(name),
             for: ServiceBody.self
         )
         Self.show([answer.body], answer.bytes, listing: "instances", node, session)
         Self.report(answer.body.notKnown, session.console)
+        if answer.body.complete == false { return Self.reportAlone(session.console) }
         return answer.body.healthy > 0 ? .done : .no
+    }
+
+    private static func reportAlone(_ console: Console) -> ExitStatus {
+        console.complain(
+            "the node has not found its cluster, so instances may be missing; see pingctl status"
+        )
+        return .partly
     }
 
     /// Asks for the statistics of requests only if a table is shown.

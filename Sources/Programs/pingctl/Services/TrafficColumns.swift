@@ -13,7 +13,7 @@ struct TrafficColumns {
     /// By service, member and id.
     private var rows: [[String?]: TrafficBody.Row] = [:]
 
-    /// `body` is `nil` if the node has given no statistics, like an observer or an earlier release.
+    /// `body` is `nil` if the node has given no statistics, like an observer.
     init(_ body: TrafficBody?) {
         self.body = body
         for row in body?.instances ?? [] { rows[[row.service, row.member, row.id]] = row }
@@ -25,9 +25,8 @@ struct TrafficColumns {
     func header(for services: [ServiceBody], wantsAll: Bool) -> [String] {
         let names = Set<String>(services.map(\.name))
         let hasManyRefused: Bool = rows.values.contains { row in
-            let refused: Int = row.refused ?? 0
-            return names.contains(row.service) && refused >= Self.manyRefused.count
-                && Self.percent(refused, of: row) >= Self.manyRefused.percent
+            names.contains(row.service) && row.refused >= Self.manyRefused.count
+                && Self.percent(row.refused, of: row) >= Self.manyRefused.percent
         }
         return ["RATE", "ERRORS", "P99"] + (wantsAll || hasManyRefused ? ["4XX"] : [])
     }
@@ -37,13 +36,11 @@ struct TrafficColumns {
         guard let row = rows[[service, instance.member, instance.id]] else {
             return body?.notKnown.isEmpty == true ? ["0/s", "-", "-", "-"] : ["?", "?", "?", "?"]
         }
-        let time: String? = row.p99Ms.map {
-            $0 < 1_000 ? Self.number($0) + "ms" : Self.number($0 / 1_000) + "s"
-        }
+        let time: String? = row.p99Ms.map { Self.time($0) }
         func share(_ count: Int) -> String { Self.number(Self.percent(count, of: row)) + "%" }
         return [
             Self.number(row.perSecond) + "/s", share(row.errors), time ?? "-",
-            row.refused.map(share) ?? "?",
+            share(row.refused),
         ]
     }
 
@@ -67,6 +64,12 @@ struct TrafficColumns {
 
     private static func percent(_ count: Int, of row: TrafficBody.Row) -> Double {
         100 * Double(count) / Double(max(1, row.requests))
+    }
+
+    /// `125ms` or `12.5s`, with `gap` before the unit.
+    static func time(_ milliseconds: Double, gap: String = "") -> String {
+        milliseconds < 1_000
+            ? number(milliseconds) + gap + "ms" : number(milliseconds / 1_000) + gap + "s"
     }
 
     /// Has one decimal below 100, and never rounds to 0.

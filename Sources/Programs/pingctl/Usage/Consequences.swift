@@ -62,7 +62,7 @@ struct Consequences {
     /// The node's JSON, if it has given any.
     private(set) var answer: [UInt8]?
 
-    /// The consequences that a node describes at `target`; an older node cannot.
+    /// The consequences that a node describes at `target`.
     init<Body: APIBody>(
         asking node: NodeClient,
         _ target: String,
@@ -77,9 +77,9 @@ struct Consequences {
             switch error {
             // A journal that fails must not keep an operator from taking its node out.
             case .problem(let problem) where problem.code.hasPrefix("journal-"): break
-            // A proxy in front may know only the paths of earlier releases.
+            // A proxy in front may pass only some paths.
             case .foreignAnswer: break
-            default: guard error.isUnknownPath else { throw error }
+            default: throw error
             }
             doubt("the node cannot say how many messages this affects")
         }

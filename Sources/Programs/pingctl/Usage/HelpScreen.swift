@@ -10,12 +10,13 @@ enum HelpScreen {
         Shows and steers a pingd cluster, through the node at 127.0.0.1:8946 or --url.
 
         See the cluster
-          pingctl status                          Is all well? If not, what to do
+          pingctl status                          Problems, and what to do about them
           pingctl members                         Who is alive, dead or has left
           pingctl history --since 1h              What has changed, and why
           pingctl doctor                          Test the links between the members
         Serve sites
           pingctl services                        Healthy instances, rates and errors
+          pingctl requests --failed               Which requests have failed, and why
           pingctl run --service api -- <command>  Run or deploy an instance
           pingctl certificates                    The certificate of each site
         Have work done

@@ -38,12 +38,12 @@ enum ProblemAdvice {
         "instances-not-known": "try again, or see why with pingctl status",
         "instances-not-stored": "see pingctl status",
         "no-healthy-instance": "see pingctl services",
-        "no-holder": "start pingd 0.5.0 or later with --data-dir on a member",
+        "no-holder": "start pingd with --data-dir on a member",
         "no-live-member": "ask another node with --url",
         "no-round-trip": "try again in a minute",
         "no-upstream": "start pingd there with --upstream",
         "node-stopped": "ask another node with --url",
-        "not-found": "update pingd, or check --url",
+        "not-found": "update pingd",
         "not-ordered": "see pingctl certificates",
         "not-permitted": "use a token that permits it, with --token-file",
         "outbox-full": "see pingctl outbox",
@@ -67,7 +67,6 @@ enum ProblemAdvice {
         "unknown-method": "serve it there with pingctl rpc serve",
         "unknown-service": "see pingctl services",
         "unreachable": "see pingctl doctor",
-        "upgrade-not-supported": "ask the application directly",
         "upstream-unreachable": "check the application beside that member",
         "uri-too-long": "send less data",
     ]
@@ -88,8 +87,8 @@ enum ProblemAdvice {
     ]
     /// Codes whose sentence says itself what to do.
     private static let clear: Set = [
-        "already-answered", "answer-too-large", "keyring-full", "keys-changed", "member-too-old",
-        "members-cut-off", "no-journal", "not-encrypted", "primary-key", "tls-required",
+        "already-answered", "has-members", "answer-too-large", "keyring-full", "keys-changed",
+        "members-cut-off", "no-journal", "primary-key", "tls-required",
         "too-many-consumers", "service-not-http", "consumer-topics-differ", "holder-outdated",
     ]
     /// Members of a request, and the options that set them.
@@ -125,6 +124,8 @@ enum ProblemAdvice {
         if clear.contains(code) || problem.detail.hasSuffix("?") { return nil }
         // The second half of such a sentence is the step.
         if code == "invalid-request", problem.detail.contains("; ") { return nil }
+        if code == "not-permitted", problem.detail.contains("http-user:") { return nil }
+        if code == "join-failed", problem.detail.contains("pingctl invite") { return nil }
         if code == "outbox-full", problem.members == [] { return nil }
         if let step = steps[code] { return step }
         if problem.retryable || busy.contains(code) { return "try again" }

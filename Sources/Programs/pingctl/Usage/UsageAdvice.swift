@@ -15,7 +15,7 @@ struct UsageAdvice {
         "jobs": "use pingctl queues, or pingctl queues jobs NAME",
         "keygen": "use pingctl keys generate",
         "kv": "pingd has no key/value store; for small values use pingctl meta set KEY=VALUE",
-        "logs": "use pingctl history",
+        "logs": "use pingctl requests or pingctl history",
         "monitor": "use pingctl events",
         "nodes": "use pingctl members",
         "reload": "to reload the settings, use systemctl reload pingd",

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ACME
+import GatewayACME
 import GatewayTraffic
 import JSONText
 import TLS
@@ -95,8 +96,7 @@ enum ACMESettingGroup: SettingGroup {
 
     /// The lines of a file, without comments and empty ones.
     private static func lines(of path: String) throws(SettingError) -> [String] {
-        let file = try readSecrets(path, limitBytes: fileLimit)
-        return String(decoding: file.bytes, as: UTF8.self).textLines
+        try SecretFile.text(path, limitBytes: fileLimit).textLines
             .map {
                 $0.split(whereSeparator: \.isWhitespace).prefix { !$0.hasPrefix("#") }.joined(
                     separator: " "
@@ -167,7 +167,7 @@ extension Configuration {
         settings.profile = acme.profile
         settings.secrets = acme.secrets ?? []
         published.acme = settings
-        guard published.orderedHosts.count <= CertificateReports.hostLimit else {
+        guard published.certificateNeeds.orderedHosts.count <= CertificateReports.hostLimit else {
             throw refusal(
                 of: ["public-acme"],
                 "serves at most \(CertificateReports.hostLimit) hosts",
@@ -179,7 +179,7 @@ extension Configuration {
     /// Refuses an address at a domain that RFC 2606 §3 reserves for examples.
     private func refuseExample(_ email: String, at directory: String) throws(StartFailure) {
         let domains = ["@example.com", "@example.net", "@example.org"]
-        // Staging vouches for no site, and 0.5.0 has accepted such an address for it.
+        // Staging vouches for no site.
         guard directory != ACMESettings.staging,
             domains.contains(where: email.lowercased().hasSuffix)
         else { return }

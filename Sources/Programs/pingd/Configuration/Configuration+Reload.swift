@@ -36,6 +36,9 @@ extension Configuration {
                 nextStep: "to open a service to all members, write service-allow: NAME=*"
             )
         }
+        if let key = givenKey, key != former.givenKey, !keyring.isEmpty, !keyring.contains(key) {
+            throw refusalOfNewKey
+        }
         // With another key the node would lose its cluster.
         if let path = newKeyring, keys != former.keys {
             throw .configuration("the keyring \(path) no longer exists", nextStep: "restore it")

@@ -5,6 +5,7 @@ import GatewayCluster
 import GatewayMessages
 import GatewayRequests
 import GatewayTraffic
+import JobStorage
 import Journal
 import Logging
 import Memberlist
@@ -38,10 +39,16 @@ struct Configuration: Sendable {
     /// The key of `--key`.
     var key: [UInt8]?
     var guards = SiteGuards()
-    /// The file of settings, unless a flag or a variable gives the rules of sites.
+    /// The file of settings, which may ask for guards that a refused reload has not applied.
     var fileOfSites: String?
-    /// The keys of `--keyring`, the primary first.
+    /// The keys in the keyring file, the primary first; empty if there is no such file yet.
     var keyring: [[UInt8]] = []
+    /// The keyring in the data directory of the running process.
+    private(set) var defaultKeyring: String?
+    var userKey: UserKey?
+    var joinList = JoinList() { didSet { node.join = joinList.addresses } }
+    /// Whether to take part in a cluster that does not encrypt its gossip.
+    var isGossipInsecure: Bool = false
     var pingPong = PingPongSettings(interval: nil, answers: true, transcript: { _ in })
 
     var observing = Observing()
@@ -49,7 +56,7 @@ struct Configuration: Sendable {
     /// The settings of the API server, except for those that `gatewaySettings` adds.
     var gateway = GatewaySettings(version: ProgramVersion.text)
     var http = HTTPAddress.tcp(.http)
-    var httpTokens: TokenFile.Content?
+    var httpTokens: [BearerToken]?
     var tls = TLSFiles()
     var proxy = ProxySettings()
     /// Who vouches for an application that speaks TLS; `nil`: the authorities of the system.
@@ -121,11 +128,13 @@ struct Configuration: Sendable {
 
     /// Reads and checks every setting, and throws the first error with its place.
     ///
-    /// `hostName` is the node's name if none was given.
+    /// - `hostName`: the node's name if none was given.
+    /// - `running`: the settings with which the process has started, at a reload.
     init(
         _ given: GivenSettings,
         hostName: String?,
-        sockets: PassedSockets
+        sockets: PassedSockets,
+        running: Configuration? = nil
     ) throws(StartFailure) {
         guard let name = given["name"]?.texts.last ?? hostName else {
             throw .configuration(
@@ -147,6 +156,9 @@ struct Configuration: Sendable {
                 throw StartFailure(error, at: entry.origin(of: error.item))
             }
         }
+        // Another data directory needs a restart, and so does its keyring.
+        defaultKeyring = isObserver ? nil : (running ?? self).dataDirectory.map { $0 + "/keyring" }
+        try prepareKeys()
         try prepareTLS()
         try preparePublic()
         try checkCombinations()
@@ -158,6 +170,13 @@ struct Configuration: Sendable {
                 of: ["proxy-listen"],
                 "\(address) is already the address of the API",
                 nextStep: "use another one, or a host name"
+            )
+        }
+        if !gateway.users.isEmpty, gatewaySettings.knowsClients {
+            throw refusal(
+                of: [UserGrantText.setting],
+                "with tokens or client certificates, the user of a client does not count",
+                nextStep: "remove it, and give that user a token or a certificate"
             )
         }
         if sqsAddress == http, !http.isAnyPort {
@@ -222,17 +241,6 @@ struct Configuration: Sendable {
 }
 
 extension Configuration {
-    /// The keys that encrypt gossip, the primary first; empty if gossip is not encrypted.
-    ///
-    /// A keyring file beats the key, so that a rotated key stays after a restart.
-    var keys: [[UInt8]] { keyring.isEmpty ? key.map { [$0] } ?? [] : keyring }
-
-    /// The file of `--keyring`, where changed keys are kept.
-    var keyringPath: String? { given["keyring"]?.texts.last }
-
-    /// The file of `--keyring` if it does not exist yet, and is to be made with the key.
-    var newKeyring: String? { keyringPath.flatMap { KeyringFile.exists($0) ? nil : $0 } }
-
     /// Whether to be a member of a Serf cluster.
     var serf: Bool {
         get { node.announcesLeaveToSerf }
@@ -251,7 +259,8 @@ extension Configuration {
         settings.advertisePort = advertise.flatMap { $0.port == 0 ? nil : $0.port }
         settings.metadata = announcedMetadata
         settings.keys = keys
-        settings.trafficThreads = gateway.threads
+        if isGossipInsecure { (settings.verifyIncoming, settings.verifyOutgoing) = (false, false) }
+        settings.trafficThreads = gateway.trafficThreads
         // With `--join-once` the daemon joins as soon as the node runs.
         settings.join = joinOnce ? [] : node.join
         var holding = settings
@@ -279,14 +288,14 @@ extension Configuration {
             case .host(let name)?: .host(name)
             case nil: .api
             }
-        settings.tokens = httpTokens?.tokens ?? []
+        settings.tokens = httpTokens ?? []
         settings.search =
             joinOnce && !isObserver ? .joinOnce : discover == nil ? .joinList : .discovery
         settings.announces = true
         settings.hasLanes = node.lanes
-        if let key, !keys.contains(key) { settings.overridingKeyring = keyringPath }
         settings.envelope.label = node.label
-        settings.envelope.encrypts = node.verifyOutgoing
+        settings.envelope.encrypts = node.verifyOutgoing && !isGossipInsecure
+        settings.envelope.verifies = node.verifyIncoming && !isGossipInsecure
         return settings
     }
 

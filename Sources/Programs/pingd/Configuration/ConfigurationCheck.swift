@@ -34,8 +34,7 @@ final class ConfigurationCheck: Sendable {
         let configuration: Configuration = try source.configuration(
             environment: environment,
             hostName: MachineName.current,
-            sockets: sockets,
-            isFirst: true
+            sockets: sockets
         )
         InputFile.observer.withLock { $0 = nil }
         do {
@@ -46,12 +45,14 @@ final class ConfigurationCheck: Sendable {
         var warnings: [String] = configuration.given.mistypedVariables.map {
             "unknown variable \($0.name); did you mean \($0.meant)?"
         }
-        if configuration.given.hidesGuards {
-            warnings.append("--site or PINGD_SITE replaces the file's rules, and with them a guard")
+        warnings += SiteRuleCheck(configuration.published).flaws.reported.map {
+            "\($0.effect); \($0.remedy)"
         }
-        warnings += SiteRuleCheck(configuration.published).flaws.map {
-            "\($0.problem); \($0.remedy)"
+        let passwordFlaws: [String] = configuration.published.rules.values.compactMap { rule in
+            guard let path = rule.passwordPath, let flaw = rule.passwords??.flaw else { return nil }
+            return SiteRuleText.sentence(on: flaw, at: path)
         }
+        warnings += Set(passwordFlaws).sorted()
         for instance in configuration.serviceSettings.definitions {
             let path: String? = instance.fallbackFile ?? instance.folder.map { $0 + "/" }
             guard let path, access(path, R_OK) != 0 else { continue }

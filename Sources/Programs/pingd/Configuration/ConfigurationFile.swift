@@ -19,7 +19,7 @@ struct ConfigurationFile {
     /// Reads the file; an error begins with the path and the line, where an editor can jump to.
     init(path: String) throws(StartFailure) {
         self.path = path
-        let text = try Self.text(path)
+        let (text, access): (String, FileAccess) = try Self.read(path)
         guard let root = try Self.document(text, path), !root.isVoid else { return }
         guard case .mapping(let pairs) = root.content else {
             throw .configuration(
@@ -55,6 +55,15 @@ struct ConfigurationFile {
             guard !texts.isEmpty else { continue }
             entries[name] = GivenSettings.Entry(texts: texts, origin: origin)
         }
+        if !access.isPrivate { try refuseSecrets() }
+    }
+
+    private func refuseSecrets() throws(StartFailure) {
+        let invitation = entries["join"].flatMap { JoinList.hasSecret($0.texts) ? $0 : nil }
+        guard let entry = entries["key"] ?? invitation else { return }
+        let variable: String = Setting.variable(entries["key"] == nil ? "join" : "key")
+        let error = SecretFile.exposure(of: path, or: "move this secret to \(variable)")
+        throw StartFailure(error, at: entry.origin)
     }
 
     /// Names the first key that is no setting; in a file of Serf, all of Serf's keys at once.
@@ -71,10 +80,10 @@ struct ConfigurationFile {
         )
     }
 
-    static func text(_ path: String) throws(StartFailure) -> String {
-        let bytes: [UInt8]
+    static func read(_ path: String) throws(StartFailure) -> (text: String, access: FileAccess) {
+        let file: (bytes: [UInt8], access: FileAccess)
         do {
-            bytes = SavedText.utf8(try InputFile.read(path, limitBytes: limitBytes))
+            file = try InputFile.readWithAccess(path, limitBytes: limitBytes)
         } catch {
             switch error {
             case .unreadable(let errno):
@@ -88,14 +97,12 @@ struct ConfigurationFile {
                 )
             }
         }
-        guard let text = String(validating: bytes, as: UTF8.self) else {
-            let line = SavedText.invalidLine(bytes) ?? 1
+        guard let text = InputFile.text(file.bytes) else {
             throw .configuration(
-                "\(path):\(line): not UTF-8",
-                nextStep: "save the file in UTF-8 (--config)"
+                quoting: FailureText.notUTF8(path, file.bytes).sentence + " (--config)"
             )
         }
-        return text
+        return (text, file.access)
     }
 
     private static func document(
@@ -124,7 +131,7 @@ extension ConfigurationFile {
     private static func takesKeys(_ setting: Setting) -> Bool {
         [
             "meta", "forward", "publish", "public-redirect", "public-page", "service-register",
-            "service-sticky", ServiceRuleText.setting,
+            "service-sticky", ServiceRuleText.setting, UserGrantText.setting,
         ].contains(setting.name) || isAboutInstances(setting)
     }
 
@@ -133,6 +140,7 @@ extension ConfigurationFile {
         if setting.name == ServiceRuleText.setting {
             return "lines like \"NAME: [MEMBER, MEMBER]\""
         }
+        if setting.name == UserGrantText.setting { return "lines like \"USER: [read, send]\"" }
         if setting.name == "publish" { return "lines like \"HOST: SERVICE\"" }
         if setting.name == SiteRuleText.setting { return "lines like \"HOST: {max-body: 100MB}\"" }
         if setting.name == "meta" { return "keys with a value each" }
@@ -177,6 +185,7 @@ extension ConfigurationFile {
     private static func items(_ text: String, of setting: Setting) -> [String] {
         if setting.name == ServiceRuleText.setting { return ServiceRuleText.split(text) }
         if setting.name == SiteRuleText.setting { return SiteRuleText.split(text) }
+        if setting.name == UserGrantText.setting { return UserGrantText.split(text) }
         let items = text.parts(separatedBy: ",").map(\.trimmed)
         let isList =
             switch setting.name {

@@ -26,7 +26,9 @@ extension Configuration {
 
     /// The value as it was given.
     private func text(of setting: Setting, _ texts: [String]) -> String {
-        guard setting.name != "key" else { return "(hidden)" }
+        let isSecret: Bool =
+            setting.name == "key" || setting.name == "join" && JoinList.hasSecret(texts)
+        guard !isSecret else { return "(hidden)" }
         let isSite: Bool = setting.name == SiteRuleText.setting
         let scalars = (isSite ? texts.map(SiteRuleText.hidingSecret) : texts).map(Self.scalar)
         return setting.form == .list ? "[\(scalars.joined(separator: ", "))]" : scalars[0]
@@ -35,11 +37,12 @@ extension Configuration {
     private func remark(on setting: Setting) -> String {
         guard let origin = given[setting.name]?.origin else {
             if setting.name == "http", case .passed = http { return "passed to this process" }
+            if setting.name == "keyring", let keyringPath { return "default: \(keyringPath)" }
             return setting.isOfProfile ? "default of the profile" : "default"
         }
         switch setting.name {
         case "http-token-file":
-            return "\(origin): " + Self.count(httpTokens?.tokens.count ?? 0, "token")
+            return "\(origin): " + Self.count(httpTokens?.count ?? 0, "token")
         case "http-tls-cert":
             guard let expiry = gateway.identity?.expiry else { return "\(origin)" }
             return "\(origin): valid until \(CertificateError.day(expiry))"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import DNS
+import GatewayDNS
 import GatewayTraffic
 import Glibc
 import Reactor

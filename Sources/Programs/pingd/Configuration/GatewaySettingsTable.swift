@@ -25,13 +25,27 @@ enum HTTPSettings: SettingGroup {
                     + "that begin with # are comments. Beyond loopback, the API requires this "
                     + "or --http-tls-client-ca."
             ),
+        Setting(
+            "http-user",
+            \.gateway.users,
+            .list("user=permissions", UserGrantText.grants)
+        )
+        .reloadable
+        .help(
+            "What a user of this machine may do without a token, like www-data=read,send or "
+                + "ci=deploy=shop; repeatable. Root and pingd's own user may do everything. "
+                + "(default: other users see only members, status and metrics)"
+        ),
         Setting("http-allow", \.gateway.allowed, permissions).reloadable.permitting
             .help(
                 "What requests may do, whatever their token permits: read, send, operate, "
                     + "separated by commas. (default: all three)"
             ),
         Setting("http-insecure", \.gateway.insecure, .on).reloadable
-            .help("Listen on a non-loopback address without tokens."),
+            .help(
+                "Listen on a non-loopback address without tokens; every client there may do "
+                    + "everything."
+            ),
         Setting("http-host", \.gateway.hosts, .list("name", hosts)).reloadable
             .help("Another host name under which clients may call this node; repeatable."),
         Setting("http-origin", \.gateway.origins, .list("origin", origins)).reloadable
@@ -39,10 +53,10 @@ enum HTTPSettings: SettingGroup {
                 "Web page that may use the API from a browser, like "
                     + "https://console.example.com; repeatable."
             ),
-        Setting("http-threads", \.gateway.threads, .number(1...64))
+        Setting("http-threads", \.gateway.threads, .optional(.number(1...64)))
             .help(
                 "Threads for visitors, forwards and messages, and as many for the API, 1 to 64. "
-                    + "(default: 1)"
+                    + "(default: one for each usable core, at most 8, and one for the API)"
             ),
     ]
 
@@ -172,8 +186,8 @@ enum ApplicationSettings: SettingGroup {
             ),
         Setting("proxy-listen", \.proxyAddress, .optional(listener))
             .help(
-                "Separate address for /proxy, so that pages of applications cannot use "
-                    + "the API: ADDR:PORT, unix:PATH, or a host name of the API's listener. "
+                "Separate address for /proxy, where browsers open the pages of "
+                    + "applications: ADDR:PORT, unix:PATH, or a host name of the API's listener. "
                     + "(default: the API's address)"
             ),
     ]
@@ -268,7 +282,7 @@ enum JournalSettings: SettingGroup {
             .help(
                 "Directory for what survives a restart: received messages and their "
                     + "consumers, durable messages, jobs, idempotency keys, known members, "
-                    + "instances."
+                    + "instances, the keyring. (default: $STATE_DIRECTORY under systemd, else none)"
             ),
         Setting(
             "reader-timeout",

@@ -16,10 +16,23 @@ struct GivenSettings: Sendable {
         func origin(of item: Int?) -> Origin {
             item.flatMap { origins.dropFirst($0).first } ?? origin
         }
+
+        /// Adds the items of a weaker entry that are about something else than its own.
+        mutating func merge(_ weaker: Entry, by subject: (String) -> String) {
+            let own = Set<String>(texts.map(subject))
+            origins = texts.indices.map(origin(of:))
+            for (index, text) in weaker.texts.enumerated() where !own.contains(subject(text)) {
+                texts.append(text)
+                origins.append(weaker.origin(of: index))
+            }
+        }
     }
 
     /// Another name of `PINGD_JOIN`, from the original example of this protocol.
     static let seedVariable = "JOIN_ADDR"
+
+    /// The folder that systemd makes for a unit with `StateDirectory=`; the default of `data-dir`.
+    static let stateVariable: String = "STATE_DIRECTORY"
 
     /// A variable that looks like a mistyped one.
     struct MistypedVariable: Equatable, Sendable {
@@ -31,9 +44,6 @@ struct GivenSettings: Sendable {
     /// The configuration file, if it sets nothing.
     private(set) var emptyFile: String?
     private(set) var mistypedVariables: [MistypedVariable] = []
-
-    /// Whether a flag or a variable replaces rules of sites in the file that have a guard.
-    private(set) var hidesGuards: Bool = false
 
     init() {}
 
@@ -48,27 +58,44 @@ struct GivenSettings: Sendable {
         let environment = environment.filter { !$0.value.isEmpty || permitting.contains($0.key) }
         for setting in Setting.all {
             let name = setting.name
-            if let texts = flags[name], !texts.isEmpty {
-                entries[name] = Entry(texts: texts, origin: .flag(name))
-            } else if let text = environment[setting.variable] {
-                let items: [String] =
-                    switch name {
-                    case ServiceRuleText.setting: ServiceRuleText.split(text)
-                    case SiteRuleText.setting: SiteRuleText.split(text)
-                    default: text.parts(separatedBy: ",")
-                    }
-                entries[name] = Entry(
-                    texts: setting.form == .list ? items.map(\.trimmed) : [text],
-                    origin: .variable(setting.variable)
-                )
-            } else if name == "join", let text = environment[Self.seedVariable] {
-                entries[name] = Entry(texts: [text], origin: .variable(Self.seedVariable))
-            } else {
-                entries[name] = file?.entries[name]
+            let flag: Entry? = flags[name].flatMap {
+                $0.isEmpty ? nil : Entry(texts: $0, origin: .flag(name))
             }
+            let variable: Entry? = Self.entry(of: setting, in: environment)
+            let all: [Entry] = [flag, variable, file?.entries[name]].compactMap(\.self)
+            entries[name] = all.first
+            guard let subject = setting.subject else { continue }
+            for weaker in all.dropFirst() { entries[name]?.merge(weaker, by: subject) }
         }
-        let inFile = SiteGuards(file?.entries[SiteRuleText.setting]?.texts ?? [])
-        hidesGuards = inFile.exceed(SiteGuards(entries[SiteRuleText.setting]?.texts ?? []))
+        // Addresses from a flag or a variable must not drop the key of an invitation.
+        for texts in [environment["PINGD_JOIN"].map { [$0] }, file?.entries["join"]?.texts]
+        where !JoinList.hasSecret(entries["join"]?.texts ?? []) {
+            entries["join"]?.texts += JoinList.secrets(in: texts ?? [])
+        }
+        if entries["data-dir"] == nil, let folders = environment[Self.stateVariable] {
+            entries["data-dir"] = Entry(
+                texts: [folders.part(before: ":")],
+                origin: .variable(Self.stateVariable)
+            )
+        }
+    }
+
+    private static func entry(of setting: Setting, in environment: [String: String]) -> Entry? {
+        guard let text = environment[setting.variable] else {
+            let seed: String? = setting.name == "join" ? environment[seedVariable] : nil
+            return seed.map { Entry(texts: [$0], origin: .variable(seedVariable)) }
+        }
+        let items: [String] =
+            switch setting.name {
+            case ServiceRuleText.setting: ServiceRuleText.split(text)
+            case UserGrantText.setting: UserGrantText.split(text)
+            case SiteRuleText.setting: SiteRuleText.split(text)
+            default: text.parts(separatedBy: ",")
+            }
+        return Entry(
+            texts: setting.form == .list ? items.map(\.trimmed) : [text],
+            origin: .variable(setting.variable)
+        )
     }
 
     /// The variables that begin like those of settings, and resemble one of them.
@@ -134,25 +161,36 @@ struct ConfigurationSource: Sendable {
     /// Reads the file, and checks every setting.
     ///
     /// - `hostName`: the node's name if none was given.
-    /// - `isFirst`: the journal is not open yet, and may replace that name; see `DefaultName`.
+    /// - `running`: the settings of the start, at a reload. Without them the journal is not open
+    ///   yet, and may replace that name; see `DefaultName`.
     func configuration(
         environment: [String: String],
         hostName: String?,
         sockets: PassedSockets = PassedSockets(),
-        isFirst: Bool = false
+        running: Configuration? = nil
     ) throws(StartFailure) -> Configuration {
         let path: String? = path(in: environment)
         if let path, !path.isWhole { throw StartFailure(.notUTF8, at: .flag("config")) }
+        guard !JoinList.hasSecret(flags["join"] ?? []) else {
+            let error = SettingError(
+                "every user of this machine can see flags, and an invitation has the key",
+                nextStep: "put it into PINGD_JOIN, or pass it to pingctl join -"
+            )
+            throw StartFailure(error, at: .flag("join"))
+        }
         let file = try path.map { path throws(StartFailure) in try ConfigurationFile(path: path) }
         let given = GivenSettings(flags: flags, environment: environment, file: file)
-        let name: String? = isFirst ? DefaultName.at(host: hostName, given) : hostName
-        var configuration = try Configuration(given, hostName: name, sockets: sockets)
+        let name: String? = running == nil ? DefaultName.at(host: hostName, given) : hostName
+        var configuration = try Configuration(
+            given,
+            hostName: name,
+            sockets: sockets,
+            running: running
+        )
+        configuration.userKey = UserKey(environment)
         let sites: GivenSettings.Entry? = given[SiteRuleText.setting]
         configuration.guards = SiteGuards(sites?.texts ?? [])
-        switch sites?.origin {
-        case .flag, .variable: break
-        default: configuration.fileOfSites = path
-        }
+        configuration.fileOfSites = path
         return configuration
     }
 }

@@ -16,11 +16,11 @@ enum IdentitySettings: SettingGroup {
                 "The gossip address that other members use to reach this node. (default: "
                     + "found automatically)"
             ),
-        Setting("join", \.node.join, .list("addr", JoinText.addresses))
+        Setting("join", \.joinList, .list("addr", JoinList.init))
             .help(
                 "Gossip address of a node to join, like 10.0.0.1 or seed.example:7946; "
                     + "repeatable, or separated by commas. Without a port, that of --bind is used. "
-                    + "Retried until one answers."
+                    + "Retried until one answers. PINGD_JOIN also takes the line of pingctl invite."
             ),
         Setting("join-once", \.joinOnce, .on)
             .help("Try to join once, and exit with 1 if no node answers."),
@@ -56,15 +56,23 @@ enum ClusterSettingGroup: SettingGroup {
         Setting("key", \.key, .optional(.value("base64", KeyText.key)))
             .reloadable(by: .keys)
             .help(
-                "Key that encrypts gossip: 16, 24 or 32 bytes in base64. Other users of "
-                    + "the machine can see flags, so prefer --keyring."
+                "Key of the cluster: 16, 24 or 32 bytes in base64. Other users of the machine can "
+                    + "see flags, so prefer PINGD_KEY. (default: a generated key, which this "
+                    + "user's nodes on this machine share)"
             ),
         Setting("keyring", \.keyring, keyring)
             .reloadable(by: .keys)
             .help(
                 "File with one key or a JSON array of keys, readable by its owner and group only. "
                     + "The first key encrypts, all decrypt. If the file does not exist, it is "
-                    + "created from --key; if it exists, --key is ignored."
+                    + "created from --key; if it exists, --key must be one that it has had. "
+                    + "(default: keyring in --data-dir)"
+            ),
+        Setting("gossip-insecure", \.isGossipInsecure, .on)
+            .help(
+                "Join a Go or Serf cluster that has no key. Anyone who reaches the gossip port can "
+                    + "then be a member, and send and receive messages. Proxied traffic, jobs, "
+                    + "calls and certificates still need the key."
             ),
     ]
 
@@ -74,19 +82,10 @@ enum ClusterSettingGroup: SettingGroup {
         return Array(text.utf8)
     }
 
-    /// A file that does not exist yet is made at the start, and has the key until then.
+    /// `prepareKeys()` reads the file, whose default depends on other settings.
     private static let keyring = SettingKind<[[UInt8]]>(
         valueName: "file",
-        read: { texts, configuration throws(SettingError) in
-            let path = texts[texts.count - 1]
-            if KeyringFile.exists(path) { return try KeyringFile.read(path: path) }
-            if let key = configuration.key { return [key] }
-            throw SettingError(
-                "\(path) does not exist, and no key is set to make it from",
-                nextStep: "set key or PINGD_KEY, or correct the path",
-                ofTarget: true
-            )
-        },
+        read: { _, _ in [] },
         text: { _ in "" }
     )
 }

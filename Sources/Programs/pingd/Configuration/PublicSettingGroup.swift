@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayACME
 import GatewayRequests
 import GatewayTraffic
 import MemberAddresses
@@ -30,7 +31,7 @@ enum PublicSettingGroup: SettingGroup {
                 "Redirect a host to another, with the same path and query: "
                     + "www.example.com=example.com; repeatable."
             ),
-        Setting("site", \.published.rules, rules).reloadable
+        Setting("site", \.published.rules, rules).reloadable.merged(by: SiteRuleText.subject)
             .help(
                 "A rule for a published host, or a path of it: "
                     + "\"example.com/git timeout=10m\"; repeatable. The keys are \(siteKeys)."
@@ -323,6 +324,9 @@ extension Configuration {
                 nextStep: "to close it, restart pingd"
             )
         }
+        if let flaw = SiteRuleCheck(published).newFlawOfGuard(beside: former.published) {
+            throw .configuration(flaw.problem, nextStep: flaw.remedy)
+        }
         for files in publicFiles where !former.publicFiles.contains(files) {
             do throws(CertificateError) {
                 _ = try ServerIdentity(files, at: Self.now)
@@ -330,10 +334,11 @@ extension Configuration {
                 throw refusal(of: ["public-cert"], quoting: error.description, ofTarget: true)
             }
         }
-        let ordered = published.orderedHosts
+        let ordered = published.certificateNeeds.orderedHosts
         let missing = hostsWithoutCertificate.filter { !ordered.contains($0) }
         guard !missing.isEmpty else { return }
-        if let host = missing.first(where: former.published.orderedHosts.contains) {
+        if let host = missing.first(where: former.published.certificateNeeds.orderedHosts.contains)
+        {
             throw .configuration(
                 "public-acme no longer gets a certificate for \(host)",
                 nextStep: "restore it, or restart pingd"

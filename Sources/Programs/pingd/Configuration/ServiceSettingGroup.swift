@@ -42,7 +42,10 @@ enum ServiceSettingGroup: SettingGroup {
                     + "repeatable. (default: a connection)"
             ),
         Setting(.checkHost, "name=host")
-            .help("The Host header of a check; repeatable. (default: the instance's address)"),
+            .help(
+                "The Host header of a check; repeatable. (default: a name under which the service "
+                    + "is published, or else its address)"
+            ),
         Setting(.checkStatus, "name=statuses")
             .help("Statuses that pass, like api=200-299,401; repeatable. (default: below 400)"),
         Setting(.checkCommand, "name=command")
@@ -60,7 +63,7 @@ enum ServiceSettingGroup: SettingGroup {
                     + "Repeatable. (default: off)"
             ),
         Setting("service-allow", \.services.rules, .list("name=members", ServiceRuleText.rules))
-            .reloadable(by: .services).permitting
+            .reloadable(by: .services).permitting.merged { $0.part(before: "=").trimmed }
             .help(
                 "The members that may reach a service of this node, like "
                     + "db=web1,api-*,tag:role=app; repeatable. (default: all for HTTP, none for "

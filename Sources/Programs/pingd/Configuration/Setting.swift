@@ -9,7 +9,7 @@ import TextForms
 /// Each setting stands once, in a `SettingGroup`:
 ///
 /// ```swift
-/// Setting("http-threads", \.gateway.threads, .number(1...64))
+/// Setting("http-threads", \.gateway.threads, .optional(.number(1...64)))
 ///     .help("Threads that serve the API, 1 to 64. (default: 1)")
 /// ```
 ///
@@ -46,6 +46,10 @@ struct Setting: Sendable {
     ///
     /// An empty list is an error, because it could be meant to permit nothing.
     private(set) var permits = false
+    /// What an item of a list is about; a flag then replaces only the file's items about the same.
+    ///
+    /// Lists of guards have it, so that a flag for one place does not open the others.
+    private(set) var subject: (@Sendable (String) -> String)?
 
     /// Parses one or more texts, and sets the value in the configuration.
     let read: @Sendable ([String], inout Configuration) throws(SettingError) -> Void
@@ -75,6 +79,10 @@ struct Setting: Sendable {
     func reloadable(by step: ReloadStep) -> Setting { reloadable.with { $0.reloadStep = step } }
     var ofProfile: Setting { with { $0.isOfProfile = true } }
     var permitting: Setting { with { $0.permits = true } }
+
+    func merged(by subject: @escaping @Sendable (String) -> String) -> Setting {
+        with { $0.subject = subject }
+    }
 
     private func with(_ change: (inout Setting) -> Void) -> Setting {
         var setting = self

@@ -22,7 +22,7 @@ struct SiteGuards: Sendable {
 
     init(inFileAt path: String?) {
         self.init()
-        guard let path, let text = try? ConfigurationFile.text(path) else { return }
+        guard let path, let text = try? ConfigurationFile.read(path).text else { return }
         guard case .mapping(let settings)? = (try? YAMLReader.document(text))?.content else {
             let words = text.split(separator: "\n").map { $0.part(before: "#") }.joined(
                 separator: " "

@@ -95,7 +95,7 @@ enum SiteOptions {
     }
 
     static func page(at path: String) throws(SettingError) -> ErrorPages.Page {
-        let bytes: [UInt8] = try text(at: path, limitBytes: ErrorPages.Page.limit, of: "page")
+        let bytes = Array(try text(at: path, limitBytes: ErrorPages.Page.limit, of: "page").utf8)
         guard !bytes.isEmpty else {
             throw SettingError(
                 "\(path) is empty",
@@ -108,29 +108,27 @@ enum SiteOptions {
 
     /// Reads a file of text as UTF-8; `kind` is what an error calls it.
     static func text(at path: String, limitBytes limit: Int, of kind: String) throws(SettingError)
-        -> [UInt8]
+        -> String
     {
-        func refusal(_ problem: String, nextStep: String) -> SettingError {
-            SettingError(problem, nextStep: nextStep, ofTarget: true)
-        }
         let bytes: [UInt8]
         do {
-            bytes = SavedText.utf8(try InputFile.read(path, limitBytes: limit))
+            bytes = try InputFile.read(path, limitBytes: limit)
         } catch {
             switch error {
             case .unreadable(let errno):
                 throw SettingError(.unreadable(path, errno: errno), ofTarget: true)
             case .tooLarge:
-                throw refusal(
+                throw SettingError(
                     "\(path) is larger than \(limit / 1_024) KiB",
-                    nextStep: "use a smaller \(kind)"
+                    nextStep: "use a smaller \(kind)",
+                    ofTarget: true
                 )
             }
         }
-        if let line = SavedText.invalidLine(bytes) {
-            throw refusal("\(path):\(line): not UTF-8", nextStep: "save the file in UTF-8")
+        guard let text = InputFile.text(bytes) else {
+            throw SettingError(.notUTF8(path, bytes), ofTarget: true)
         }
-        return bytes
+        return text
     }
 }
 

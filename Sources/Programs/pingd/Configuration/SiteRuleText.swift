@@ -46,6 +46,13 @@ enum SiteRuleText {
         return rules
     }
 
+    /// The place and the key of a text; for a header, also its name.
+    static func subject(of text: String) -> String {
+        guard let (place, key, value) = try? parts(of: text) else { return text }
+        let isHeader: Bool = [.header, .requestHeader].contains(SiteRuleKey(rawValue: key))
+        return "\(place.text) \(key) " + (isHeader ? value.part(before: ":").lowercased() : "")
+    }
+
     /// The value of a request's header may be a secret.
     static func hidingSecret(in text: String) -> String {
         guard let rule = try? parts(of: text), SiteRuleKey(rawValue: rule.key) == .requestHeader,
@@ -204,41 +211,24 @@ enum SiteRuleText {
     }
 
     static func passwords(at path: String) throws(SettingError) -> PasswordFile {
-        let bytes: [UInt8] = try SiteOptions.text(
-            at: path,
-            limitBytes: passwordFileBytes,
-            of: "file"
-        )
-        do {
-            return try PasswordFile(String(decoding: bytes, as: UTF8.self))
-        } catch {
-            let remedy: String = "write it with htpasswd -B \(path) USER"
-            let (problem, nextStep): (String, String) =
-                switch error {
-                case .apr1(let line):
-                    ("\(path):\(line): pingd cannot check apr1, the MD5 hash of htpasswd", remedy)
-                case .malformed(let line): ("\(path):\(line): not like USER:HASH", remedy)
-                case .repeated(let line) where hasByteOrderMark(path):
-                    (
-                        "\(path):\(line): the user stands twice",
-                        "remove one line, and the byte-order mark, which hides the first user "
-                            + "from htpasswd"
-                    )
-                case .joined(let line):
-                    ("\(path):\(line): two users share a line", "break it before the second name")
-                case .repeated(let line):
-                    ("\(path):\(line): the user stands twice", "remove one line")
-                case .unknownHash(let line):
-                    ("\(path):\(line): libcrypt cannot check this hash", remedy)
-                case .tooCostly(let line): ("\(path):\(line): bcrypt's cost is above 15", remedy)
-                }
-            throw SettingError(problem, nextStep: nextStep, ofTarget: true)
-        }
+        PasswordFile(try SiteOptions.text(at: path, limitBytes: passwordFileBytes, of: "file"))
     }
 
-    private static func hasByteOrderMark(_ path: String) -> Bool {
-        let bytes: [UInt8]? = try? InputFile.read(path, limitBytes: passwordFileBytes)
-        return bytes?.starts(with: "\u{FEFF}".utf8) == true
+    /// Says why a line of the password file at `path` admits no user.
+    static func sentence(on flaw: PasswordFile.Flaw, at path: String) -> String {
+        let remedy: String = "write it with htpasswd -B \(path) USER"
+        let (line, problem, nextStep): (Int, String, String) =
+            switch flaw {
+            case .apr1(let line):
+                (line, "pingd cannot check apr1, the MD5 hash of htpasswd", remedy)
+            case .malformed(let line): (line, "not like USER:HASH", remedy)
+            case .joined(let line):
+                (line, "two users share a line", "break it before the second name")
+            case .repeated(let line): (line, "the user stands twice", "remove one line")
+            case .unknownHash(let line): (line, "libcrypt cannot check this hash", remedy)
+            case .tooCostly(let line): (line, "bcrypt's cost is above 15", remedy)
+            }
+        return SettingError("\(path):\(line): \(problem)", nextStep: nextStep).sentence
     }
 
     // MARK: Variables and the file

@@ -61,15 +61,27 @@ enum StartCheck {
                 throw StartFailure(error)
             }
         }
-        if let path = configuration.newKeyring, let code = ListenCheck.failureOfFolder(path) {
-            let error = SettingError(.unwritable(path, errno: code), ofTarget: true)
-            throw .configuration(quoting: "\(error.sentence) (--keyring)")
-        }
+        try checkKeys(configuration)
         if let problem = configuration.certificateProblems.first {
             throw .configuration(quoting: "\(problem) (--public-cert)")
         }
         try AccessLogFile.check(configuration.accessLog)
         return remarks
+    }
+
+    private static func checkKeys(_ configuration: Configuration) throws(StartFailure) {
+        if try configuration.keySource() == .generated {
+            do { _ = try configuration.userKey?.existing() } catch {
+                throw .configuration(quoting: error.sentence)
+            }
+        }
+        // The start makes the data directory, which has been checked.
+        if let path = configuration.newKeyring, !configuration.hasKeyringInDataDirectory,
+            let code = ListenCheck.failureOfFolder(path)
+        {
+            let error = SettingError(.unwritable(path, errno: code), ofTarget: true)
+            throw .configuration(quoting: "\(error.sentence) (--keyring)")
+        }
     }
 
     private static func checkGossip(_ address: AddressText) throws(StartFailure) {

@@ -5,7 +5,6 @@ import GatewayTraffic
 import HTTPClient
 import Reactor
 import TLS
-import Terminal
 
 /// The files with which the API speaks TLS.
 enum TLSSettings: SettingGroup {
@@ -38,25 +37,10 @@ extension CertificateFile {
     private static let limitBytes = 1 << 20
 
     static func read(path: String) throws(SettingError) -> CertificateFile {
-        do {
-            let file = try InputFile.readWithAccess(path, limitBytes: limitBytes)
-            return CertificateFile(
-                path: path,
-                text: unindented(SavedText.utf8(file.bytes)),
-                isOpenToAll: file.access.isOpenToAll
-            )
-        } catch {
-            switch error {
-            case .unreadable(let errno):
-                throw SettingError(.unreadable(path, errno: errno), ofTarget: true)
-            case .tooLarge:
-                throw SettingError(
-                    "\(path) is larger than \(limitBytes) bytes",
-                    nextStep: "use another file",
-                    ofTarget: true
-                )
-            }
+        let text: [UInt8] = try SecretFile.read(path, limitBytes: limitBytes) {
+            CertificateFile(path: path, text: $0).hasPrivateKey
         }
+        return CertificateFile(path: path, text: unindented(text))
     }
 }
 
@@ -65,9 +49,6 @@ struct TLSFiles {
     var certificate: CertificateFile?
     var key: CertificateFile?
     var clientAuthorities: CertificateFile?
-
-    /// The file that has the private key.
-    var secret: CertificateFile? { key ?? certificate }
 
     /// The setting whose file an error is about.
     func setting(blamedBy error: CertificateError) -> String {

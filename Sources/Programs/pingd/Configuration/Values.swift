@@ -7,6 +7,7 @@ import GatewayCluster
 import GatewayRequests
 import Glibc
 import JSONText
+import MemberTraits
 import Terminal
 import TextForms
 

@@ -2,6 +2,7 @@
 
 import ACME
 import Gateway
+import GatewayACME
 import GatewayRequests
 import GatewayTraffic
 import Logging
@@ -40,7 +41,7 @@ extension Daemon {
         }
     }
 
-    /// Warns of missing certificates, and of keys that are no secret.
+    /// Warns of missing certificates.
     func warnOfPublicFiles(in configuration: Configuration) {
         let hosts: [String] = configuration.hostsWithoutCertificate
         if let acme = configuration.published.acme {
@@ -60,18 +61,11 @@ extension Daemon {
                 metadata: ["hosts": "\(Self.names(hosts))"]
             )
         }
-        for key in configuration.publicFiles.map({ $0.key ?? $0.certificate }) where key.isOpenToAll
-        {
-            logger.warning(
-                "every user of this machine may read or change a key of --public-cert",
-                metadata: ["file": "\(key.path)"]
-            )
-        }
     }
 
     /// Warns of tokens for deploys that could publish another program than their own.
     func warnOfDeployTokens(in configuration: Configuration) {
-        let tokens: [BearerToken] = configuration.httpTokens?.tokens ?? []
+        let tokens: [BearerToken] = configuration.httpTokens ?? []
         let open: [String] = Set(tokens.flatMap(\.deployed)).sorted().filter {
             ServiceName($0).map(configuration.services.registrable.leavePortsOpen) == true
         }

@@ -18,7 +18,6 @@ extension Daemon {
         _ settings: ObserverSettings,
         _ journal: JournalStore?
     ) async throws(StartFailure) {
-        try makeKeyring()
         var parts = GatewayParts(feed: try await makeFeed(journal))
         parts.history = try await makeHistory(journal)
         parts.hooks.journal = journal

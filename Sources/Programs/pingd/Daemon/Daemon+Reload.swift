@@ -59,6 +59,7 @@ extension Daemon {
             adoptForwards()
         } catch {
             logger.error("nothing was reloaded", metadata: ["reason": "\(error.sentence)"])
+            gateway.record(.reloaded(changed: [], failure: error.sentence))
             return error.sentence
         }
         current.guards = next.guards
@@ -87,7 +88,9 @@ extension Daemon {
         let refusals: Int = next.reloadableChanges(from: current, except: []).count
         gateway.reloadState.needsRestart = next.differences(from: current).count > refusals
         logReload(of: applied, wanted: next, current: current, gateway)
-        return reportCertificates(of: next) ?? keys.refusal ?? ofTags ?? ofServices
+        let failure: String? = reportCertificates(of: next) ?? keys.refusal ?? ofTags ?? ofServices
+        gateway.record(.reloaded(changed: applied.map(\.name), failure: failure))
+        return failure
     }
 
     /// Logs what a reload has changed and what needs a restart, and applies the log level.

@@ -4,6 +4,7 @@ import Dispatch
 import Findings
 import Gateway
 import GatewayCluster
+import GatewayDNS
 import GatewayMessages
 import GatewayRequests
 import GatewayTraffic
@@ -41,8 +42,9 @@ struct Daemon: Sendable {
             try await check()
             accessLog.use(try AccessLogFile.open(configuration.accessLog), logger: logger)
             defer { accessLog.finish(within: .milliseconds(500)) }
+            let keySource: KeySource? = try configuration.keySource()
             let journal = try openJournal()
-            let result = await run(journal)
+            let result = await run(journal, keySource)
             // The journal closes last, so that it keeps what node and API server still write.
             await journal?.close()
             return result
@@ -51,14 +53,18 @@ struct Daemon: Sendable {
         }
     }
 
-    private func run(_ journal: JournalStore?) async -> Result<DaemonExit, StartFailure> {
-        do {
+    private func run(_ journal: JournalStore?, _ keySource: KeySource?) async
+        -> Result<DaemonExit, StartFailure>
+    {
+        do throws(StartFailure) {
+            let keys: [[UInt8]] = try keySource.map(loadKeys) ?? []
             if let settings = try configuration.observerSettings() {
                 try await observe(settings, journal)
                 return .success(.done)
             }
-            let (node, gateway) = try await start(journal)
+            let (node, gateway) = try await start(journal, keys)
             var current: Configuration = configuration
+            if current.keyringPath != nil, current.newKeyring == nil { current.keyring = keys }
             let exitStatus = await attend(node, gateway, &current)
             // The unit does not start a node again that has lost its name.
             if exitStatus != .done { sockets.store.releaseAll() }
@@ -82,8 +88,9 @@ struct Daemon: Sendable {
     }
 
     /// Starts the node with the API server's core as its delegate, and then the listeners.
-    private func start(_ journal: JournalStore?) async throws(StartFailure) -> (Node, Gateway) {
-        try makeKeyring()
+    private func start(_ journal: JournalStore?, _ keys: [[UInt8]]) async throws(StartFailure)
+        -> (Node, Gateway)
+    {
         var parts = GatewayParts(feed: try await makeFeed(journal))
         parts.history = try await makeHistory(journal)
         parts.traffic.proxy = configuration.proxy
@@ -101,9 +108,10 @@ struct Daemon: Sendable {
         parts.pingPong?.transcript = transcript
         parts.startup = Startup(limit: Startup.limit, missing: journal == nil ? forgotten : [])
         parts.calls = CallBroker(expectsWorkersUntil: parts.startup.end)
-        let settings = configuration.nodeSettings
+        var settings: NodeSettings = configuration.nodeSettings
+        settings.keys = keys
         let (node, core) = try await awaitingAddress {
-            [parts] () async throws(StartFailure) in
+            [parts, settings] () async throws(StartFailure) in
             do throws(NodeStartError) {
                 return try await Node.start(settings, logger: logger) { node in
                     GatewayCore(
@@ -174,26 +182,11 @@ struct Daemon: Sendable {
 
     /// Warns of settings that work, but are probably mistakes.
     private func warnOfOversights() {
-        if configuration.httpTokens?.isOpenToAll == true {
-            logger.warning(
-                "every user of this machine may read or change the file of the HTTP tokens"
-            )
-        }
-        if configuration.tls.secret?.isOpenToAll == true {
-            logger.warning("every user of this machine may read or change the key of the HTTP API")
-        }
-        if (configuration.observing.key ?? configuration.observing.certificate)?.isOpenToAll == true
-        {
-            logger.warning("every user of this machine may read or change the key of --observe")
-        }
         for variable in configuration.given.mistypedVariables {
             logger.warning(
                 "an environment variable is unknown, and is probably mistyped",
                 metadata: ["name": "\(variable.name)", "meant": "\(variable.meant)"]
             )
-        }
-        if configuration.given.hidesGuards {
-            logger.warning("--site or PINGD_SITE replaces the file's rules, and with them a guard")
         }
         warnOfPublicFiles(in: configuration)
         warnOfDeployTokens(in: configuration)
@@ -203,25 +196,12 @@ struct Daemon: Sendable {
         var hooks = GatewayHooks()
         hooks.journal = journal
         hooks.whenLeft = { [post] in post(.left) }
+        hooks.keyFile = keyFile
         if let path = configuration.keyringPath {
             keyringStore.use(path)
             hooks.saveKeys = keyringStore.save
         }
         return hooks
-    }
-
-    /// Writes the key to the keyring file if both are given and the file does not exist yet.
-    func makeKeyring() throws(StartFailure) {
-        if let path = configuration.newKeyring {
-            do throws(SettingError) {
-                try KeyringFile.write(configuration.keys, path: path)
-            } catch {
-                throw .configuration(quoting: "\(error.sentence) (--keyring)")
-            }
-            logger.notice("the keyring was created", metadata: ["file": "\(path)"])
-        } else if let key = configuration.key, key != configuration.keys.first {
-            logger.notice("the key is ignored, because the keyring file has another one")
-        }
     }
 
     /// Handles events until one ends the program, and returns the exit code.

@@ -56,15 +56,13 @@ struct PasswordWatch: Sendable {
         var file = stat()
         guard stat(path, &file) == 0 else { return [] }
         guard file.st_mode & S_IFMT == S_IFREG else { return nil }
-        return [
-            Int(truncatingIfNeeded: file.st_ino), file.st_size, file.st_ctim.tv_sec,
-            file.st_ctim.tv_nsec,
-        ]
+        let changed = Int(Duration(file.st_ctim) / .microseconds(1))
+        return [Int(truncatingIfNeeded: file.st_ino), file.st_size, changed]
     }
 }
 
 extension Daemon {
-    /// Gives the sites the users of a file; returns the reason if they keep the former ones.
+    /// Gives the sites the users of a file; returns what is wrong with it.
     func adopt(
         _ reading: PasswordWatch.Reading,
         in current: inout Configuration,
@@ -72,30 +70,39 @@ extension Daemon {
     )
         -> String?
     {
-        func refuse(_ reason: String) -> String {
+        func report(_ reason: String, effect: String) -> String {
             logger.error(
-                "a password file was not reloaded",
-                metadata: ["reason": "\(reason)", "effect": "its former users can still log in"]
+                "a password file is flawed",
+                metadata: ["reason": "\(reason)", "effect": "\(effect)"]
             )
             return reason
         }
+        let file: PasswordFile = (try? reading.result.get()) ?? PasswordFile("")
+        let flaw: String? =
+            switch reading.result {
+            case .failure(let error): report(error.sentence, effect: "no user can log in")
+            case .success:
+                file.flaw.map {
+                    report(
+                        SiteRuleText.sentence(on: $0, at: reading.path),
+                        effect: "the user of that line cannot log in"
+                    )
+                }
+            }
         var rules: [SitePlace: SiteRule] = current.published.rules
         for (place, rule) in rules where rule.passwordPath == reading.path {
-            switch reading.result {
-            case .success(let file): rules[place]?.passwords = file
-            case .failure(let error): return refuse(error.sentence)
-            }
+            rules[place]?.passwords = file
         }
-        guard rules != current.published.rules else { return nil }
+        guard rules != current.published.rules else { return flaw }
         var next: Configuration = current
         next.published.rules = rules
         do {
             try apply(next, to: gateway, insteadOf: current)
         } catch {
-            return refuse(error.sentence)
+            return report(error.sentence, effect: "its former users can still log in")
         }
         current = next
         logger.info("a password file was reloaded", metadata: ["file": "\(reading.path)"])
-        return nil
+        return flaw
     }
 }

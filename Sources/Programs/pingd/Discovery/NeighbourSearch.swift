@@ -2,6 +2,7 @@
 
 import DNS
 import Determinism
+import GatewayDNS
 import GatewayTraffic
 import Reactor
 

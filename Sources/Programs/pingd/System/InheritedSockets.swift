@@ -34,7 +34,8 @@ struct InheritedSockets: Sendable {
                 store.number(at: place) == nil, isOfUnit || place.hasItsFile
             else {
                 if isOpen { close(socket.number) }
-                if socket.name != ListenerStore.decoyName { unusable.append(socket.name) }
+                // 0.9.0 stores one descriptor that is no socket.
+                if socket.name != "pingd-stored-decoy" { unusable.append(socket.name) }
                 continue
             }
             store.adopt(Descriptor(adopting: socket.number), at: place, isOfUnit: isOfUnit)

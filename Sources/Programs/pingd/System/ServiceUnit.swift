@@ -53,7 +53,8 @@ struct ServiceUnit: Sendable {
     /// Returns a sentence for each path that the unit could not use; needs root.
     func obstacles(to configuration: Configuration, reading files: [String]) -> [String] {
         var written: [(path: String?, advice: String?)] = [
-            (configuration.dataDirectory, Self.volumeAdvice), (configuration.newKeyring, nil),
+            (configuration.dataDirectory, Self.volumeAdvice),
+            (configuration.hasKeyringInDataDirectory ? nil : configuration.newKeyring, nil),
             (configuration.accessLog.flatMap { $0.hasPrefix("/") ? $0 : nil }, nil),
         ]
         for case (_, .unix(let path)) in configuration.listeners {

@@ -11,11 +11,18 @@
 struct cfiles_status {
     bool is_file;
     bool is_folder;
+    /// False once its last name is deleted.
+    bool is_linked;
     /// The bits of chmod(2).
     uint32_t permissions;
+    uint64_t device;
+    uint64_t inode;
     int64_t size;
     int64_t modified_seconds;
     int64_t modified_nanoseconds;
+    /// When the content, the name or the permissions last changed; no program can set this time.
+    int64_t changed_seconds;
+    int64_t changed_nanoseconds;
     /// Whether a read would write the time of access, by the rule of the mount option relatime.
     bool is_access_due;
 };
@@ -38,10 +45,6 @@ struct cfiles_system cfiles_system_of(int descriptor);
 
 /// Opens a folder only to find names in it (O_PATH); fails for a link.
 int cfiles_enter(int folder, const char *name);
-
-/// Opens a file for reading if that needs no disk, and the path has no link and no mount point.
-/// Needs openat2(2) with RESOLVE_CACHED, of Linux 5.12.
-int cfiles_open_cached(int folder, const char *path);
 
 /// pread(2) of what the kernel has cached (RWF_NOWAIT).
 long cfiles_read_cached(int file, void *bytes, long count, long offset);

@@ -56,6 +56,16 @@ int clinux_unacknowledged(int socket);
 /// Returns 0, or -1 with errno.
 int clinux_tcp_quality(int socket, uint32_t *retransmitted, uint32_t *round_trip);
 
+/// Opens a socket for `clinux_tcp_peer` (sock_diag(7)); -1 if the system has none.
+int clinux_diag_socket(void);
+
+/// Reads the owner and the IP traffic class of the socket at the other end of a TCP connection.
+/// Returns -1 if that socket is closed, or is in another network namespace.
+int clinux_tcp_peer(int diag, int connection, uid_t *user, int *traffic_class);
+
+/// Reads who has connected to a unix socket (SO_PEERCRED). Returns 0, or -1.
+int clinux_unix_peer(int connection, uid_t *user, pid_t *process);
+
 /// Asks the kernel's routing table which way leads to `destination`, an in_addr or in6_addr by
 /// `family`. Sends nothing there. Returns the number of the interface and writes the address from
 /// which this machine would send to `source`; returns 0 if there is no way.
@@ -98,7 +108,16 @@ long clinux_splice(int from, int to, long count);
 void clinux_set_thread_pointer(void *pointer);
 void *clinux_thread_pointer(void);
 
+/// Whether the name server replies that `host` has no address of either family; it blocks.
+int clinux_name_server_denies(const char *host);
+
+/// The cores on which this thread may run; at least 1.
+int clinux_cores(void);
+
 /// Names the calling thread, at most 15 bytes.
 void clinux_name_thread(const char *name);
+
+/// wcwidth(3) in the locale C.UTF-8, whatever that of the process; -1 for an unknown character.
+int clinux_character_width(uint32_t character);
 
 #endif

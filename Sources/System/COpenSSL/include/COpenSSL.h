@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What this package uses of OpenSSL 3. Its libraries take 1.5 MB in each process, so they are
-// loaded when something here first needs them, and not at all by a node without keys and TLS.
+// What this package uses of OpenSSL 3.
 
 #ifndef COPENSSL_H
 #define COPENSSL_H
@@ -11,18 +10,12 @@
 
 #pragma clang assume_nonnull begin
 
-/// Loads libcrypto, unless it is loaded. Returns NULL, or the system's words on why that fails.
-const char *_Nullable copenssl_crypto_problem(void);
-/// The same for libssl, which only TLS needs.
-const char *_Nullable copenssl_tls_problem(void);
-
 // MARK: AES-GCM, SHA-256 and HKDF
 
 /// An expanded key of AES-GCM, which one thread may use at a time.
 typedef struct evp_cipher_ctx_st copenssl_cipher;
 
-/// Expands a key of 16, 24 or 32 bytes. Returns NULL for other sizes, and without memory or
-/// libcrypto.
+/// Expands a key of 16, 24 or 32 bytes. Returns NULL for other sizes, and without memory.
 copenssl_cipher *_Nullable copenssl_cipher_new(const void *_Nullable key, size_t count);
 /// Overwrites the key, too.
 void copenssl_cipher_free(copenssl_cipher *_Nullable cipher);
@@ -41,13 +34,13 @@ int copenssl_open(copenssl_cipher *cipher, const uint8_t *nonce, const void *_Nu
                   size_t associated_count, const uint8_t *sealed, size_t count,
                   uint8_t *_Nullable plaintext);
 
-/// Writes the SHA-256 of `content`, 32 bytes. Returns 0 without memory or libcrypto.
+/// Writes the SHA-256 of `content`, 32 bytes. Returns 0 without memory.
 int copenssl_sha256(const void *_Nullable content, size_t count, uint8_t *digest);
 
-/// Writes the 16 bytes of an MD5 sum. Returns 0 without memory or libcrypto.
+/// Writes the 16 bytes of an MD5 sum. Returns 0 without memory.
 int copenssl_md5(const void *_Nullable content, size_t count, uint8_t *digest);
 
-/// Derives `count` bytes with HKDF-SHA256 (RFC 5869). Returns 0 without memory or libcrypto.
+/// Derives `count` bytes with HKDF-SHA256 (RFC 5869). Returns 0 without memory.
 int copenssl_derive(const void *secret, size_t secret_count, const void *_Nullable salt,
                     size_t salt_count, const void *_Nullable info, size_t info_count, void *derived,
                     size_t count);
@@ -253,7 +246,7 @@ enum {
 long copenssl_read(copenssl_stream *stream, void *buffer, size_t count, int *is_drained);
 
 /// Writes the first and then the second part. Returns the number of bytes, `COPENSSL_BLOCKED` or
-/// `COPENSSL_BROKEN`. After a blocked write the next one must begin with the same bytes.
+/// `COPENSSL_BROKEN`. The next write must begin with all bytes that this one has not taken.
 long copenssl_write(copenssl_stream *stream, const void *_Nullable first, size_t first_count,
                     const void *_Nullable second, size_t second_count);
 

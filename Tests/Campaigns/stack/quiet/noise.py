@@ -67,6 +67,10 @@ class Client:
         with self.at(site, has_tls) as connection:
             return get(connection, path, **headers)
 
+    def somebody(self) -> dict[str, str]:
+        """The header by which a gateway tells the clients of a proxy in its network apart."""
+        return {"X-Forwarded-For": f"198.51.100.{self.chance.randrange(200)}"}
+
     def image(self) -> str:
         return f"/images/{self.chance.randrange(1_000)}.jpg"
 
@@ -163,7 +167,23 @@ def mistype_password(client: Client) -> None:
 
 
 def get_redirected(client: Client) -> None:
-    require(client.get(MOVED, client.chance.choice(["/", "/products/1"])), 301)
+    require(client.get(MOVED, client.chance.choice(["/", "/products/1"]), **client.somebody()), 301)
+
+
+def come_for_ended_sale(client: Client) -> None:
+    require(client.get(SITE, f"/sale/{client.chance.randrange(4)}", **client.somebody()), 410)
+
+
+def crawl(client: Client) -> None:
+    """One of many crawlers follows old links."""
+    for site, path, status in [(SITE, "/robots.txt", 404), (MOVED, "/sitemap.xml", 301),
+                               (SITE, "/sale/1", 410), (INTRANET, "/", 401)]:
+        require(client.get(site, path, **client.somebody()), status)
+
+
+def monitor_without_following(client: Client) -> None:
+    require(client.get(SITE, "/", has_tls=False), 301)
+    require(client.get(MOVED, "/"), 301)
 
 
 def get_asked_for_login(client: Client) -> None:
@@ -238,8 +258,8 @@ Noise = list[tuple[Callable[[Client], None], float]]
 VISITORS: Noise = [
     (browse, 10), (cancel_images, 12), (cancel_images_with_http2, 12), (abandon_poll, 1),
     (abandon_poll, 1), (abandon_poll, 1), (mistype_password, 15), (get_redirected, 3),
-    (get_asked_for_login, 3)]
+    (get_asked_for_login, 3), (come_for_ended_sale, 1)]
 SCANNERS: Noise = [
     (ask_for_missing_path, 1), (ask_without_tls, 3), (ask_for_unknown_host, 2),
     (send_malformed_request, 2), (fail_handshake, 1), (abandon_handshake, 2), (guess_password, 2),
-    (scan_in_burst, 40), (shake_hands_in_burst, 40)]
+    (scan_in_burst, 40), (shake_hands_in_burst, 40), (crawl, 3), (monitor_without_following, 5)]

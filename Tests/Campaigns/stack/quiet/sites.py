@@ -16,6 +16,10 @@ import time
 def product(number):
     return "a product"
 
+@app.get("/sale/<number>")
+def sale(number):
+    return "The sale has ended.", 410
+
 @app.get("/images/<name>")
 def image(name):
     time.sleep(float(flask.request.args.get("seconds", 0)))

@@ -77,8 +77,8 @@ struct Siege: Sendable {
     private static func certificates(in folder: URL) throws -> ([String], ServerTrust?) {
         let authority = try CertificateAuthority(name: "test", days: 2)
         let path = folder.path + "/node1.pem"
-        try Data(authority.issue("node1", hosts: "DNS:localhost", days: 2))
-            .write(to: URL(fileURLWithPath: path))
+        let issued = try authority.issue("node1", hosts: "DNS:localhost", days: 2)
+        try Temporary.write(secret: String(decoding: issued, as: UTF8.self), to: path)
         let trusted = CertificateFile(path: "ca.pem", text: authority.certificate)
         return (["--http-tls-cert", path], try ServerTrust(trusted))
     }

@@ -51,7 +51,7 @@ extension NodeProcess {
     ) throws -> NodeProcess {
         let node = try NodeProcess(
             name,
-            ["--profile", "local"] + arguments,
+            (arguments.contains("--profile") ? [] : ["--profile", "local"]) + arguments,
             at: place,
             port: port,
             httpPort: httpPort

@@ -12,6 +12,7 @@ package final class NodeProcess: Sendable {
     package let httpPort: UInt16
     package let program: RunningProgram
     private let arguments: [String]
+    private let environment: [String: String]
 
     /// `HOST:PORT` of its gossip.
     package var address: String { place.endpoint(port) }
@@ -24,16 +25,22 @@ package final class NodeProcess: Sendable {
     package init(
         _ name: String,
         _ arguments: [String] = [],
+        environment: [String: String] = [:],
         at place: Place = .loopback,
         port: UInt16 = TestPort.next(),
         httpPort: UInt16 = TestPort.next(),
         running other: TestProgram? = nil
     ) throws {
         (self.name, self.arguments, self.place) = (name, arguments, place)
+        self.environment = environment
         self.port = port
+        let isOpen = TestKey.isGossipOpen && !arguments.contains { $0.hasPrefix("--key") }
+        let addresses = [["--bind", place.endpoint(port)], ["--http", "127.0.0.1:\(httpPort)"]]
+            .filter { !arguments.contains($0[0]) }
         program = try (other ?? TestProgram("pingd")).at(place).start(
-            ["--name", name, "--bind", place.endpoint(port), "--http", "127.0.0.1:\(httpPort)"]
-                + arguments,
+            ["--name", name] + addresses.joined() + arguments
+                + (isOpen ? ["--gossip-insecure"] : []),
+            environment: environment,
             name: name
         )
         let line = try program.errors.firstLine("API of \(name)") {
@@ -69,7 +76,14 @@ package final class NodeProcess: Sendable {
 
     /// Starts another process with the same ports and arguments, after this one has ended.
     package func successor() throws -> NodeProcess {
-        try NodeProcess(name, arguments, at: place, port: port, httpPort: httpPort)
+        try NodeProcess(
+            name,
+            arguments,
+            environment: environment,
+            at: place,
+            port: port,
+            httpPort: httpPort
+        )
     }
 
     /// Sends its API one request, such as `GET /members`.

@@ -112,6 +112,9 @@ package struct TestProgram: Sendable {
         _ separator: UInt8 = 0x0A
     ) throws -> RunningProgram {
         var all = self.environment.merging(environment) { $1 }
+        if all["XDG_STATE_HOME"] == nil, environment["HOME"] == nil, !path.hasSuffix("/pingctl") {
+            all["XDG_STATE_HOME"] = TestKey.stateFolder
+        }
         if !place.entry.isEmpty, all["PATH"] == nil { all["PATH"] = Self.searchPath }
         return try RunningProgram(
             place.entry + [path] + arguments,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Findings
 import GatewayAPI
 package import LinkDiagnosis
+import MemberTraits
 package import Memberlist
 import TextForms
 

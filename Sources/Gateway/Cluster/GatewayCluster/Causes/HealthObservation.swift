@@ -2,6 +2,7 @@
 
 package import GatewayAPI
 package import Memberlist
+import TextForms
 
 /// Puts what led to a change of a member into words, for `GET /history`.
 extension EvidenceBody {
@@ -50,7 +51,7 @@ extension MemberObservation.Fact {
         case .suspicionExpired(let time, let confirmations):
             let others = "\(confirmations) more \(confirmations == 1 ? "member" : "members")"
             let agreed = confirmations == 0 ? "" : "; \(others) had reported the same"
-            let text = "It did not refute the suspicion within \(time.inSeconds)\(agreed)."
+            let text = "It did not refute the suspicion within \(roughly(time))\(agreed)."
             return [EvidencePart("timeout", text)]
         case .declaredDead(let name):
             return [EvidencePart("declaration", by: name, "\(name) declared it dead.")]
@@ -85,7 +86,7 @@ extension MissedProbe {
         }
         parts.append(contact.part)
         if let pause {
-            let text = "This node was paused for \(pause.inSeconds) shortly before."
+            let text = "This node was paused for \(roughly(pause)) shortly before."
             parts.append(EvidencePart("own-state", result: "paused", text))
         } else if healthScore > 0 {
             let text = "This node's own health score was \(healthScore); 0 is healthy."
@@ -140,13 +141,5 @@ extension MissedProbe.Contact {
                 ("other-address", "Its packets came from \(source), not from its address.")
             }
         return EvidencePart("packets", result: result, text)
-    }
-}
-
-extension Duration {
-    /// A time for people, such as `4.2 s`.
-    var inSeconds: String {
-        let tenths = Int((self / .milliseconds(100)).rounded())
-        return tenths % 10 == 0 ? "\(tenths / 10) s" : "\(tenths / 10).\(abs(tenths % 10)) s"
     }
 }

@@ -2,6 +2,7 @@
 
 package import Determinism
 package import LinkDiagnosis
+import TextForms
 
 /// What was measured on one or more links, for the sentences of a finding.
 package struct LinkStatistics: Sendable {
@@ -41,13 +42,13 @@ package struct LinkStatistics: Sendable {
 
     /// Describes a fault without naming a member; begins in lower case, and has no full stop.
     package func words(for cause: MemberCause) -> String {
-        let time = age.map { " in \(Self.words(for: $0))" } ?? ""
+        let time = age.map { " in \(roughly($0))" } ?? ""
         switch cause {
         case .lossy: return loss
         case .slow:
             guard let roundTrip, let probeTimeout else { return "answers come late" }
-            return "answers take \(Self.words(for: roundTrip)), and probe-timeout is "
-                + Self.words(for: probeTimeout)
+            return "answers take \(roughly(roundTrip)), and probe-timeout is "
+                + roughly(probeTimeout)
         case .blackHole:
             let only =
                 losesLargePackets == losesLargeSegments
@@ -88,13 +89,6 @@ package struct LinkStatistics: Sendable {
 
     private static func share(of tally: PacketTally) -> String {
         "\((tally.lost * 100 + tally.sent / 2) / max(1, tally.sent)) %"
-    }
-
-    private static func words(for time: Duration) -> String {
-        if time < .seconds(1) { return "\(Int(time / .milliseconds(1))) ms" }
-        if time < .seconds(10) { return time.inSeconds }
-        if time < .seconds(90) { return "\(Int(time / .seconds(1))) s" }
-        return "\(Int((time / .seconds(60)).rounded())) min"
     }
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FoundationEssentials
 import GatewayAPI
 import GatewayRequests
 import HTTP1
@@ -8,6 +7,7 @@ package import HTTPServer
 import Memberlist
 import Reactor
 import Serf
+import TextForms
 import Wire
 
 /// `GET /coordinates` and `GET /rtt`: how far members are from this node, and from each other.
@@ -29,8 +29,8 @@ package struct DistancesRoute: Sendable {
         // Two members may be asked, one after the other.
         let time = Self.timeout * 2 + .seconds(1)
         let deadline = Deadline(time, or: .nodeNotReached, cancelsWork: true)
-        router.on(.get, "/coordinates", for: .read, within: deadline, respond: distances)
-        router.on(.get, "/rtt", for: .read, within: deadline, respond: distance)
+        router.on(.get, "/coordinates", for: .status, within: deadline, respond: distances)
+        router.on(.get, "/rtt", for: .status, within: deadline, respond: distance)
     }
 
     private func distances(_ request: Request) async throws(Problem) -> Response {
@@ -136,7 +136,7 @@ package struct DistancesRoute: Sendable {
             reply.count <= Self.answerBytes, let answer = RemoteAnswer(reply),
             answer.status == .ok
         else { return nil }
-        return try? JSONDecoder().decode(RoundTripBody.self, from: Data(answer.body))
+        return try? RoundTripBody(json: answer.body)
     }
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FoundationEssentials
 import GatewayAPI
 import Memberlist
 
@@ -14,20 +13,23 @@ package struct EarlierRuns: Sendable {
     /// True if the node has a journal that knows of no earlier run.
     let isNew: Bool
     /// True if the node has ever known another member.
-    let hadCluster: Bool
+    package let hadCluster: Bool
     /// The gossip addresses of those members, also of the forgotten ones that the log still names.
     package let addresses: Set<String>
 
     init(_ past: HistoryStore.Past, hasJournal: Bool) {
         living = past.living.keys.sorted()
-        isNew = hasJournal && past.entries.isEmpty && past.living.isEmpty
+        isNew =
+            hasJournal && past.living.isEmpty
+            && past.entries.allSatisfy { $0.type.subject == .change }
         let listed: [Member] = past.living.values + past.former.entries.values.map(\.member)
         var names = Set<String>(listed.map(\.name))
         let unlisted: [HistoryEntry] = past.entries.reversed().filter {
-            !$0.type.isOfFinding && $0.type != .nameConflict && names.insert($0.member).inserted
+            $0.type.subject == .member && $0.type != .nameConflict
+                && names.insert($0.member).inserted
         }
         let logged: [String] = unlisted.prefix(Self.loggedMemberLimit).compactMap {
-            try? JSONDecoder().decode(HistoryEntryBody.self, from: Data($0.json)).address
+            try? HistoryEntryBody(json: $0.json).address
         }
         hadCluster = past.hasAddresses || !names.isEmpty || !past.former.tombstones.byName.isEmpty
         addresses = Set(listed.map(\.address) + logged)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Findings
+import MemberTraits
 import Memberlist
 import ServiceRouting
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Findings
 import Journal
 import LinkDiagnosis
+import MemberTraits
 package import Memberlist
 
 /// What is kept of a member that died or left.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import DequeModule
-import Findings
 import GatewayRequests
 import Journal
 import LinkDiagnosis
+import MemberTraits
 import Memberlist
 
 /// The members that died or left, for as long as operators may ask for them.

@@ -7,7 +7,7 @@ import JSONText
 import LinkDiagnosis
 import Memberlist
 
-/// What has happened to members: the newest entries.
+/// What has happened to members, and what was changed at this node: the newest entries.
 struct HistoryLog: Sendable {
     /// Entries kept; above it the oldest go.
     static let limit = 10_000
@@ -118,7 +118,7 @@ package final class HistoryEntry: Sendable, Sized {
     }
 }
 
-/// What can happen to a member; the first ones are called as in `GET /events`.
+/// What the history records; the first ones are called as in `GET /events`.
 ///
 /// Changes of metadata are missing: some programs make one a second, which would leave no room for
 /// anything else.
@@ -132,7 +132,30 @@ package enum HistoryType: String, CaseIterable, Sendable {
     case findingBegin = "finding-begin"
     case findingEnd = "finding-end"
 
-    var isOfFinding: Bool { self == .findingBegin || self == .findingEnd }
+    // The changes at this node, which it alone records.
+    case deploy
+    case rollBack = "roll-back"
+    case instanceEnd = "instance-end"
+    case drain
+    case resume
+    case reload
+    case reloadFailed = "reload-failed"
+    case maintenance
+    case certificate
+    case keyRotation = "key-rotation"
+
+    enum Subject {
+        case member, finding, change
+    }
+
+    var subject: Subject {
+        switch self {
+        case .memberJoin, .memberSuspect, .memberAlive, .memberDead, .memberLeave, .nameConflict:
+            .member
+        case .findingBegin, .findingEnd: .finding
+        default: .change
+        }
+    }
 
     init?(_ event: MemberEvent) {
         switch event {
@@ -155,8 +178,7 @@ package enum HistoryType: String, CaseIterable, Sendable {
         case .memberDead: "\(name) is dead\(reason)."
         case .memberLeave: "\(name) has left the cluster."
         case .nameConflict: "Another node, at \(address), claims the name \(name)."
-        case .findingBegin: "A finding about \(name) has begun."
-        case .findingEnd: "A finding about \(name) has ended."
+        default: "\(name): \(rawValue)."
         }
     }
 }
@@ -192,7 +214,7 @@ struct HistoryChange {
                 Diagnosis(observations, of: name, at: address)
                     ?? cause.map { Diagnosis($0, of: name, at: address) }
             case .nameConflict: Diagnosis(.nameClaimed, of: name, at: address, observations)
-            case .memberJoin, .memberAlive, .memberLeave, .findingBegin, .findingEnd: nil
+            default: nil
             }
     }
 
@@ -241,7 +263,7 @@ package struct HistoryFilter: Equatable, Sendable {
     static let answerBytes = 8 << 20
 
     var member: String?
-    /// When empty, the changes of members: clients of earlier releases know no other types.
+    /// When empty, the changes of members, which is the documented default.
     package var types: Set<HistoryType> = []
     /// Only entries from this time on, in milliseconds since 1970.
     package var since: Int64?
@@ -286,7 +308,9 @@ package struct HistoryFilter: Equatable, Sendable {
     private func includes(_ entry: HistoryEntry) -> Bool {
         if let after, entry.number <= after { return false }
         if let since, entry.at < since { return false }
-        if types.isEmpty ? entry.type.isOfFinding : !types.contains(entry.type) { return false }
+        if types.isEmpty ? entry.type.subject != .member : !types.contains(entry.type) {
+            return false
+        }
         guard let member else { return true }
         return entry.member.utf8.count == member.utf8.count
             && entry.member.utf8.elementsEqual(member.utf8)

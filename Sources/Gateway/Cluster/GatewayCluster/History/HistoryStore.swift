@@ -186,7 +186,7 @@ extension StoredMember {
     /// Stands in the place of a cause, which a retired member does not have.
     fileprivate static let unreplaced: String = "unreplaced"
 
-    /// Has the reason in the place of a state, so that 0.6.0 skips the row.
+    /// Has the reason in the place of a state, which tells it from the row of a member.
     fileprivate init(_ tombstone: Tombstones.Tombstone, for name: String) {
         self.init(
             name: name,

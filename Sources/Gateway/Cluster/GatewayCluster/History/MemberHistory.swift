@@ -2,7 +2,6 @@
 
 import DequeModule
 import Determinism
-import FoundationEssentials
 package import GatewayAPI
 package import GatewayRequests
 import JSONText
@@ -103,13 +102,16 @@ package final class MemberHistory: Sendable {
     }
 
     /// Adds an entry that changes no member; call this on the gossip thread.
+    ///
+    /// - `time`: when it has happened, in milliseconds since 1970, if that was earlier.
     package func append(
         _ type: HistoryType,
         of name: String,
+        at time: Int64? = nil,
         _ body: (_ number: UInt64, _ at: String) -> HistoryEntryBody
     ) {
         let number: UInt64 = state.withLock { $0.log.next }
-        let at: Int64 = now
+        let at: Int64 = min(time ?? now, now)
         var json = JSONWriter(capacity: 512)
         body(number, Timestamp.rfc3339(unixMilliseconds: at)).write(to: &json)
         let entry: HistoryEntry = .init(
@@ -276,7 +278,7 @@ package final class MemberHistory: Sendable {
     /// The newest entries about a member, the newest first.
     package func latest(of name: String, limit: Int) -> [HistoryEntryBody] {
         newest(of: name, limit: limit).compactMap { entry in
-            try? JSONDecoder().decode(HistoryEntryBody.self, from: Data(entry.json))
+            try? HistoryEntryBody(json: entry.json)
         }
     }
 
@@ -318,7 +320,15 @@ package final class MemberHistory: Sendable {
 
     package var hasUnreplacedMembers: Bool { state.withLock { !$0.former.unreplaced.isEmpty } }
 
-    var lives: FormerLives { state.withLock(\.lives) }
+    /// A member that returns may ask before its return is noted here.
+    func formerServices(of name: String) -> [String] {
+        let now: Int64 = now
+        return state.withLock { state in
+            var lives: FormerLives = state.lives
+            if let entry = state.former.entries[name] { lives.add(entry, returningAt: now) }
+            return lives.services(of: name, at: now)
+        }
+    }
 
     var tombstones: Tombstones { state.withLock { $0.former.sharedTombstones } }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import JSONText
+import GatewayAPI
 import Memberlist
 
 /// The members that this node no longer lists on purpose, whatever older news says of them.
@@ -63,38 +63,27 @@ package struct Tombstones: Equatable, Sendable {
 
 /// The reply of the method `pingd.tombstones`; it has ages, since the nodes' clocks may differ.
 extension Tombstones {
-    func json(at now: Int64) -> [UInt8] {
-        var json = JSONWriter(capacity: 16 + 64 * byName.count)
-        json.openArray()
-        for (name, tombstone) in byName {
-            json.openObject()
-            json.member("name", name)
-            json.member("reason", tombstone.reason.rawValue)
-            json.member("age", UInt64(max(0, now - tombstone.time)))
-            json.closeObject()
-        }
-        json.closeArray()
-        return json.bytes
+    private struct Entry: APIBody {
+        let name: String
+        let reason: String
+        let age: UInt64
     }
 
-    /// Reads another node's reply, and skips what it does not know.
-    init(json bytes: [UInt8], at now: Int64) throws(JSONError) {
+    func json(at now: Int64) -> [UInt8] {
+        byName.map { name, tombstone in
+            let age = UInt64(max(0, now - tombstone.time))
+            return Entry(name: name, reason: tombstone.reason.rawValue, age: age)
+        }.json
+    }
+
+    /// Reads another node's reply, and skips the reasons that it does not know.
+    init(json: [UInt8], at now: Int64) throws {
         self.init()
-        var json = JSONReader(bytes, maximumDepth: 8)
-        try json.enterArray()
-        while byName.count < Self.limit, try json.nextElement() {
-            var (name, reason, age): (String, Reason?, UInt64?) = ("", nil, nil)
-            try json.enterObject()
-            while let key = try json.nextKey() {
-                switch key {
-                case "name": name = try json.string()
-                case "reason": reason = Reason(rawValue: try json.string())
-                case "age": age = try json.number().unsigned
-                default: try json.skip()
-                }
+        for entry in try [Entry](json: json) where byName.count < Self.limit {
+            guard let reason = Reason(rawValue: entry.reason), entry.age <= Self.ageLimit else {
+                continue
             }
-            guard let reason, let age, age <= Self.ageLimit else { continue }
-            add(Tombstone(reason: reason, time: now - Int64(age)), for: name)
+            add(Tombstone(reason: reason, time: now - Int64(entry.age)), for: entry.name)
         }
     }
 }

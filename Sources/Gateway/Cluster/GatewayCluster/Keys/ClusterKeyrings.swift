@@ -8,9 +8,8 @@ import Wire
 
 /// Lists and changes the keyrings of all members from this node.
 ///
-/// A member of a Serf cluster asks by Serf's queries, every other node by calls over lanes. Both
-/// carry a key only where gossip is encrypted: a lane is then sealed, and a node without keys has
-/// none to tell.
+/// A member of an encrypted Serf cluster asks by Serf's queries, every other node by calls over
+/// lanes. Queries carry the keys themselves, so they must not travel in open gossip.
 struct ClusterKeyrings: Sendable {
     /// The longest wait for the members of a Serf cluster to say whether they store their keys.
     private static let savingTimeout = Duration.seconds(3)
@@ -20,6 +19,11 @@ struct ClusterKeyrings: Sendable {
     let access: NodeAccess
     /// Changes this node's own ring.
     let editor: KeyringEditor
+    let envelope: GossipEnvelope
+
+    private var usesQueries: Bool {
+        access.node.speaksSerf && envelope.encrypts && envelope.verifies
+    }
 
     /// Asks the members for their rings, and unless `isForced` refuses a change that would cut one
     /// of them off; then has all of them make the change.
@@ -32,7 +36,7 @@ struct ClusterKeyrings: Sendable {
     ) async throws(Problem) -> ClusterKeysBody {
         // Without keys of its own the node must not ask: nothing would be encrypted.
         _ = try await editor.perform(.list)
-        let snapshot = try access.roster.complete()
+        let snapshot: MemberSnapshot = try keyHolders()
         var rings = try await ask(.list, in: snapshot, within: timeout)
         let saving = await membersThatSave(rings, in: snapshot, within: timeout)
         rings.note(saving)
@@ -43,6 +47,14 @@ struct ClusterKeyrings: Sendable {
         return answers.body(for: change, in: snapshot)
     }
 
+    /// The members that need the keys: in open gossip, only those with lanes.
+    private func keyHolders() throws(Problem) -> MemberSnapshot {
+        let all: MemberSnapshot = try access.roster.complete()
+        guard !envelope.encrypts, !envelope.verifies else { return all }
+        let members: [Member] = all.members.filter { $0.hasLanes || all.isLocal($0) }
+        return MemberSnapshot(version: all.version, localName: all.localName, members: members)
+    }
+
     private func ask(
         _ change: KeyringChange,
         in snapshot: MemberSnapshot,
@@ -50,9 +62,9 @@ struct ClusterKeyrings: Sendable {
         within timeout: Duration
     ) async throws(Problem) -> KeyAnswers {
         var answers: KeyAnswers
-        if !access.node.speaksSerf {
-            // Only members that have told their rings get a change. An older pingd would hand the
-            // call, and with it a new key, to the application beside it.
+        if !usesQueries {
+            // Only members that have told their rings get a change, so that a new key reaches no
+            // program that does not manage keys.
             let members = snapshot.otherLiveMembers.filter { name in
                 change == .list || rings.members[name]?.ring != nil
             }
@@ -123,7 +135,7 @@ struct ClusterKeyrings: Sendable {
         in snapshot: MemberSnapshot,
         within timeout: Duration
     ) async -> [String: Bool] {
-        guard access.node.speaksSerf else { return [:] }
+        guard usesQueries else { return [:] }
         let nodes = snapshot.otherLiveMembers.filter { name in
             rings.members[name]?.ring != nil && snapshot.member(named: name)?.hasLanes == true
         }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import GatewayRequests
+package import GatewayRequests
 import HTTP1
 package import HTTPServer
 package import Memberlist
@@ -15,10 +15,20 @@ package import Serf
 package final class ClusterKeys: NodeFeature {
     private let access: NodeAccess
     package let editor: KeyringEditor
+    let envelope: GossipEnvelope
+    let file: @Sendable () -> String?
 
-    /// `save` writes the keys to the file of the keyring, if there is one.
-    package init(access: NodeAccess, save: (@Sendable ([[UInt8]]) -> String?)?) {
+    /// - `save`: writes the keys to the file of the keyring, if there is one.
+    /// - `file`: returns the path from which `pingctl invite` reads the key.
+    package init(
+        access: NodeAccess,
+        _ envelope: GossipEnvelope,
+        save: (@Sendable ([[UInt8]]) -> String?)?,
+        file: @escaping @Sendable () -> String?
+    ) {
         self.access = access
+        self.envelope = envelope
+        self.file = file
         editor = KeyringEditor(access: access, save: save)
     }
 

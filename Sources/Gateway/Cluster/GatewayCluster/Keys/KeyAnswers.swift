@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FoundationEssentials
 import GatewayAPI
 import GatewayRequests
 import HTTP1
@@ -146,29 +145,24 @@ extension KeyAnswer {
         case .success(let bytes): self = Self(reply: bytes)
         case .failure(.busy): self = .failed("It has too many calls at the moment.")
         case .failure(.notCapable): self = .unable("It does not run pingd, or has --no-lanes.")
-        case .failure(.unknownMethod), .failure(.failed), .failure(.tooLarge): self = .tooOld
+        case .failure(.unknownMethod), .failure(.failed), .failure(.tooLarge): self = .notServed
         case .failure: self = .silent
         }
     }
 
-    /// An older pingd hands calls that it does not know to the application beside it.
-    private static let tooOld = KeyAnswer.unable(
-        "It runs an older pingd, whose keys other nodes cannot change."
-    )
+    private static let notServed = KeyAnswer.unable("It does not let other nodes change its keys.")
 
     private init(reply bytes: [UInt8]) {
         guard let answer = RemoteAnswer(bytes) else {
-            self = .tooOld
+            self = .notServed
             return
         }
-        let decoder = JSONDecoder()
-        let json = Data(answer.body)
-        if answer.status == .ok, let body = try? decoder.decode(KeysBody.self, from: json) {
+        if answer.status == .ok, let body = try? KeysBody(json: answer.body) {
             self = .done(ring: body.keys, isSaved: body.saved)
-        } else if let problem = try? decoder.decode(ProblemBody.self, from: json) {
+        } else if let problem = try? ProblemBody(json: answer.body) {
             self = .failed(problem.detail)
         } else {
-            self = .tooOld
+            self = .notServed
         }
     }
 }

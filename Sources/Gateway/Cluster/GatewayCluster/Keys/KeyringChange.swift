@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import GatewayRequests
+package import GatewayRequests
 import JSONText
 import Memberlist
 
@@ -96,7 +96,7 @@ extension KeyringChange {
     }
 
     /// The refusal never shows the text: it may be most of a key.
-    private static func key(base64 text: String) throws(Problem) -> [UInt8] {
+    static func key(base64 text: String) throws(Problem) -> [UInt8] {
         guard let key = Base64.decode(text), keySizes.contains(key.count) else {
             throw .invalidRequest(
                 field: "key",
@@ -132,5 +132,12 @@ extension KeyringChange {
             case .remove(let id): "remove " + id
             }
         return Array(text.utf8)
+    }
+}
+
+extension KeyringEditor {
+    /// Reads the field `key` of a request.
+    package static func key(base64 text: String) throws(Problem) -> [UInt8] {
+        try KeyringChange.key(base64: text)
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import GatewayRequests
+package import GatewayRequests
 import Memberlist
 import Reactor
 import Serf
@@ -61,6 +61,27 @@ package final class KeyringEditor: Sendable {
         }
     }
 
+    /// Replaces all keys by that of an invitation, if the node `isAlone` when its turn comes.
+    package func adopt(_ key: [UInt8], if isAlone: @escaping @Sendable () -> Bool)
+        async throws(Problem)
+    {
+        let problem: Problem? = await betweenChanges { [self] in
+            do throws(Problem) {
+                guard let former = await access.node.keyring() else { throw .nodeStopped }
+                guard isAlone() else { throw .hasMembers }
+                // The file gets the whole change at once, so no crash leaves both keys in it.
+                try await replace(
+                    by: [key],
+                    [(.add, key), (.use, key)] + former.filter { $0 != key }.map { (.remove, $0) }
+                )
+                return nil
+            } catch {
+                return error
+            }
+        }
+        if let problem { throw problem }
+    }
+
     /// Performs an order that all members get: a key that this ring lacks needs no removal here.
     func performAsMember(_ order: KeyringChange) async throws(Problem) -> KeysBody {
         if case .remove(let id) = order {
@@ -88,10 +109,9 @@ package final class KeyringEditor: Sendable {
 
     private func carryOut(_ order: KeyringChange) async throws(Problem) -> KeysBody {
         guard let keys = await access.node.keyring() else { throw .nodeStopped }
-        guard !keys.isEmpty else { throw .notEncrypted }
         guard let (change, key, next) = try order.applied(to: keys), next != keys
         else { return body(keys) }
-        try await replace(by: next, change, key)
+        try await replace(by: next, [(change, key)])
         return body(next)
     }
 
@@ -106,19 +126,20 @@ package final class KeyringEditor: Sendable {
         guard next.count <= KeyringChange.keyLimit else {
             throw .keyringFull(limit: KeyringChange.keyLimit)
         }
-        try await replace(by: next, change, key)
+        try await replace(by: next, [(change, key)])
         return response
     }
 
-    /// Saves the next ring, then has the node make the change that leads there.
-    private func replace(
-        by next: [[UInt8]],
-        _ change: KeyChange,
-        _ key: [UInt8]
-    ) async throws(Problem) {
+    /// Saves the next ring, then has the node make the changes that lead there.
+    private func replace(by next: [[UInt8]], _ changes: [(KeyChange, key: [UInt8])])
+        async throws(Problem)
+    {
         if let reason = save?(next) { throw .keyringNotSaved(reason) }
-        do {
-            try await access.node.changeKeys(change, key)
+        do throws(KeyError) {
+            for (change, key) in changes {
+                try await access.node.changeKeys(change, key)
+                if change == .use { access.record(.primaryKey(id: Node.keyID(of: key))) }
+            }
         } catch {
             // The node has stopped or its ring was changed elsewhere: the file follows the node.
             if let keys = await access.node.keyring() { _ = save?(keys) }
@@ -142,16 +163,13 @@ extension [KeysBody.Key] {
 
 /// Runs tasks on one thread of its own: writing keys to a disk must not block other tasks.
 final class KeyringExecutor: TaskExecutor {
-    private let writer = LazyThread(name: "keys")
+    private let writer = BlockingPool(name: "keys")
 
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
         let executor = asUnownedTaskExecutor()
-        guard let thread = try? writer.start() else {
-            // No thread could be started, so the caller's runs the job.
-            job.runSynchronously(on: executor)
-            return
-        }
-        thread.post { _ in job.runSynchronously(on: executor) }
+        let run: BlockingPool.Job = { job.runSynchronously(on: executor) }
+        // If no thread can be started, the caller's runs the job.
+        if !writer.offer(run) { run() }
     }
 }

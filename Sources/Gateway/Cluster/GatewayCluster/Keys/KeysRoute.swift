@@ -14,10 +14,12 @@ package struct KeysRoute: Sendable {
 
     private let editor: KeyringEditor
     private let cluster: ClusterKeyrings
+    private let file: @Sendable () -> String?
 
     package init(_ keys: ClusterKeys, access: NodeAccess) {
         editor = keys.editor
-        cluster = ClusterKeyrings(access: access, editor: keys.editor)
+        cluster = ClusterKeyrings(access: access, editor: keys.editor, envelope: keys.envelope)
+        file = keys.file
     }
 
     package func add(to router: inout Router) {
@@ -51,7 +53,10 @@ package struct KeysRoute: Sendable {
     private func perform(_ change: KeyringChange, in scope: KeysScope) -> Handling {
         guard case .cluster(let isForced, let timeout) = scope else {
             return .task(Deadline(Self.ownTimeout, or: .nodeUnresponsive)) {
-                () async throws(Problem) in Response(json: try await editor.perform(change))
+                () async throws(Problem) in
+                var ring: KeysBody = try await editor.perform(change)
+                ring.file = file()
+                return Response(json: ring)
             }
         }
         // The members are asked twice.

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import GatewayRequests
+package import GatewayRequests
 import HTTP1
 import HTTPServer
 
-/// Changes of the keys of all members (`/keys?scope=cluster`).
+/// Changes of the keys that concern other members.
 extension Problem {
     static func keyOfNobody(_ id: String) -> Problem {
         Problem(.notFound, "unknown-key", "No member has a key with the id \(id).")
@@ -39,6 +39,15 @@ extension Problem {
         return Problem(.conflict, "members-cut-off", detail, retry: .possible)
             .with(\.members, (concerned + unheard).sorted())
     }
+
+    /// Another key would take the node away from its members, with their jobs and messages.
+    package static let hasMembers = Problem(
+        .conflict,
+        "has-members",
+        "This node has had other members, so it keeps its key; nothing was changed. To add a new "
+            + "host, run pingctl invite here, and pingctl join - there. To move this node, run "
+            + "pingctl leave, empty its data directory, and start it with PINGD_JOIN."
+    )
 
     /// Too many queries of this node are under way.
     static let tooManyKeyChanges = Problem(

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Findings
 package import GatewayRequests
 import HTTP1
 package import HTTPServer
 import JSONText
+import MemberTraits
 import Memberlist
 import ServiceRouting
 import TextForms
@@ -25,7 +25,7 @@ package struct DiscoveryRoute: Sendable {
     }
 
     package func add(to router: inout Router) {
-        router.on(.get, "/sd/prometheus", for: .read, respond: targets)
+        router.on(.get, "/sd/prometheus", for: .status, respond: targets)
     }
 
     private func targets(_ request: Request) throws(Problem) -> Response {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Findings
+package import MemberTraits
 package import Memberlist
 import Serf
 

@@ -29,8 +29,8 @@ package final class MembersRoute: Sendable {
     }
 
     package func add(to router: inout Router) {
-        router.on(.get, "/members", for: .read, handle: list)
-        router.on(.get, "/members/{name}", for: .read, respond: single)
+        router.on(.get, "/members", for: .status, handle: list)
+        router.on(.get, "/members/{name}", for: .status, respond: single)
     }
 
     private func list(_ request: Request) throws(Problem) -> Handling {
@@ -175,7 +175,7 @@ package struct ProbesRoute: Sendable {
     package init(access: NodeAccess) { self.access = access }
 
     package func add(to router: inout Router) {
-        router.on(.get, "/probes", for: .read, respond: probes)
+        router.on(.get, "/probes", for: .status, respond: probes)
     }
 
     private func probes(_ request: Request) throws(Problem) -> Response {
@@ -222,7 +222,7 @@ package struct MemberWriter {
         json.openObject()
         json.member("self", snapshot.localName)
         json.member("version", snapshot.version)
-        json.member("complete", roster.isComplete && service?.isComplete != false)
+        json.member("complete", roster.doubt == nil && service?.isComplete != false)
         json.key("counts")
         MembersBody.Counts(snapshot).write(to: &json)
         json.key("members")

@@ -37,7 +37,7 @@ package struct OwnerRoute: Sendable {
     }
 
     package func add(to router: inout Router) {
-        router.on(.get, "/owner", for: .read, respond: owner)
+        router.on(.get, "/owner", for: .status, respond: owner)
     }
 
     private func owner(_ request: Request) throws(Problem) -> Response {

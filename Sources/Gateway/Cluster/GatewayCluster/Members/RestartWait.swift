@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import Findings
 import GatewayRequests
 import HTTPServer
+import MemberTraits
 import Memberlist
 import Messaging
 import Reactor

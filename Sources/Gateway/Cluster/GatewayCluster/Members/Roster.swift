@@ -34,7 +34,7 @@ package final class Roster: Sendable {
     /// `nil` if the source is no node.
     let routes: LaneRoutes?
     private let source: any MemberSource
-    private let history: MemberHistory
+    let history: MemberHistory
     private let search: ClusterSearch
     private let searchTime: Duration
     /// True if the node has had a cluster, and so goes on alone when no member answers.
@@ -72,24 +72,31 @@ package final class Roster: Sendable {
     /// The members that died, left or were forgotten, by their names.
     package var formerMembers: [String: FormerMembers.Entry] { history.formerMembers }
 
-    /// All members, in any state; throws while the node has not found its cluster.
+    /// All members, in any state; throws while some may be missing.
     package func complete() throws(Problem) -> MemberSnapshot {
         let roster = soFar
-        guard roster.isComplete else { throw .membersNotKnown }
+        if let doubt = roster.doubt { throw doubt }
         return roster.snapshot
     }
 
     /// The members that are known by now, for readers that say whether the list is complete.
     package var soFar: RosterSnapshot {
         // Read first: a complete list is never made of an earlier table.
-        let isComplete = isComplete
+        let (isComplete, silent): (Bool, [String]) = (isComplete, silentAddresses)
         // A member that returns enters the table, and then leaves the former members. Between the
         // two reads it could do both, and be missing; so they are repeated after a change.
         while true {
-            if let roster = merge(unlessChangedSince: history.changeCount, isComplete) {
+            if var roster = merge(unlessChangedSince: history.changeCount, isComplete) {
+                // The first other member brings a new version, so what is cached by it stays true.
+                if roster.snapshot.byName.count == 1 { roster.silentAddresses = silent }
                 return roster
             }
         }
+    }
+
+    private var silentAddresses: [String] {
+        let readiness: Node.Readiness = source.readiness
+        return mayResume || readiness.hasJoined ? [] : readiness.unreachedAddresses.sorted()
     }
 
     private func merge(unlessChangedSince changes: UInt64, _ isComplete: Bool) -> RosterSnapshot? {
@@ -164,7 +171,7 @@ package final class Roster: Sendable {
     /// Why nothing was sent to these names, which the node's table lacks.
     package func problem(withMissing names: [String]) -> Problem {
         let roster = soFar
-        guard roster.isComplete else { return .membersNotKnown }
+        if let doubt = roster.doubt { return doubt }
         let unknown = names.filter { roster.snapshot.member(named: $0) == nil }
         return unknown.isEmpty ? .membersNotAlive(names) : .unknownMembers(unknown)
     }
@@ -192,6 +199,7 @@ package final class Roster: Sendable {
         guard mayComplete(readiness), readiness.hasJoined || search != .discovery else {
             return false
         }
+        guard !readiness.isCheckingKeys else { return false }
         // The first node to answer may have just started too, and know no other member.
         guard !readiness.isDialling || mayResume && readiness.hasJoined else { return false }
         let snapshot = source.snapshot
@@ -259,6 +267,6 @@ extension RosterSnapshot {
     /// Finds a member in any state; throws for an unknown name, with 503 before the join.
     func member(named name: String) throws(Problem) -> Member {
         if let member = snapshot.member(named: name) { return member }
-        throw isComplete ? .noSuchMember(name, in: snapshot) : .membersNotKnown
+        throw doubt ?? .noSuchMember(name, in: snapshot)
     }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import FoundationEssentials
 import GatewayAPI
 import JSONText
 import LinkDiagnosis
@@ -48,7 +47,7 @@ package final class RosterInquiry: NodeFeature {
     package func add(to methods: inout PeerMethods) {
         methods.on(.tombstones) { [history] _, _ in history.tombstones.json(at: history.now) }
         methods.on(.past) { [history] _, request in
-            let names: [String] = history.lives.services(of: request.caller, at: history.now)
+            let names: [String] = history.formerServices(of: request.caller)
             return Array(names.joined(separator: ",").utf8)
         }
     }
@@ -70,7 +69,8 @@ package final class RosterInquiry: NodeFeature {
             let needsMembers: Bool = !state.withLock(\.hasMembers)
             await FanOut.ask(witnesses) { [self] witness in
                 await fetchTombstones(of: witness)
-                if needsMembers, history.earlier.isNew { await fetchPast(from: witness) }
+                // Without the members, the inquiry is repeated.
+                if needsMembers, history.earlier.isNew, await !fetchPast(from: witness) { return }
                 if needsMembers { await fetchMembers(of: witness) }
             } take: { _, _ in
             }
@@ -94,18 +94,22 @@ package final class RosterInquiry: NodeFeature {
         for name in history.adopt(tombstones) { access.node.abandon(name) }
     }
 
-    private func fetchPast(from witness: String) async {
-        let reply: [UInt8]? = try? await access.call(.past, of: witness, within: Self.timeout)
-        let names: [Substring] = String(decoding: reply ?? [], as: UTF8.self)
+    /// Returns whether the witness has answered.
+    private func fetchPast(from witness: String) async -> Bool {
+        guard let reply = try? await access.call(.past, of: witness, within: Self.timeout) else {
+            return false
+        }
+        let names: [Substring] = String(decoding: reply, as: UTF8.self)
             .split(separator: ",", maxSplits: ServiceOffer.limit)
         if !names.isEmpty { miss(names.compactMap { ServiceName($0) }) }
+        return true
     }
 
     private func fetchMembers(of witness: String) async {
         let target = Array("/members?state=dead,left".utf8)
         let reply = try? await access.call(.read, of: witness, body: target, within: Self.timeout)
         guard let answer = reply.flatMap({ RemoteAnswer($0) }),
-            let list = try? JSONDecoder().decode(MembersBody.self, from: Data(answer.body))
+            let list = try? MembersBody(json: answer.body)
         else { return }
         let ended = list.members.prefix(FormerMembers.limit).filter {
             !access.roster.isLocal($0.name)

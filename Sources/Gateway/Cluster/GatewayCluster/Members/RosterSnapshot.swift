@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayRequests
 package import Memberlist
 import Wire
 
@@ -10,6 +11,16 @@ package struct RosterSnapshot: Sendable {
     package let causes: [String: String]
     /// False while the node has not found its cluster, so that members may be missing.
     package let isComplete: Bool
+    /// The addresses of the join list, while this is a first node that has reached none of them.
+    ///
+    /// Such a node serves what it has. But it may as well be cut off from its cluster.
+    package internal(set) var silentAddresses: [String] = []
+
+    /// Why nothing can be said of the whole cluster; `nil` if all members are known.
+    package var doubt: Problem? {
+        guard isComplete else { return .membersNotKnown }
+        return silentAddresses.isEmpty ? nil : .membersNotKnown(at: silentAddresses)
+    }
 
     /// Shows the node's table as it is, under the roster's version.
     init(_ table: MemberSnapshot, version: UInt64, isComplete: Bool) {

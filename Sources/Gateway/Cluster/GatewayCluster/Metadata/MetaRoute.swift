@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Findings
 import GatewayAPI
 package import GatewayRequests
 import HTTP1
 package import HTTPServer
 import JSONText
 package import Logging
+import MemberTraits
 package import Memberlist
 package import Messaging
 import Reactor
@@ -19,7 +19,7 @@ package struct MetaRoute: Sendable {
     package init(editor: MetadataEditor) { self.editor = editor }
 
     package func add(to router: inout Router) {
-        router.on(.get, "/meta", for: .read, respond: show)
+        router.on(.get, "/meta", for: .status, respond: show)
         router.on(.put, "/meta", for: .operate, handle: replace)
         router.on(.patch, "/meta", for: .operate, handle: patch)
     }

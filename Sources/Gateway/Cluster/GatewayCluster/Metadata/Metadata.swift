@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Findings
 package import GatewayRequests
 package import JSONText
+package import MemberTraits
 import Messaging
 import Reactor
 import Serf
@@ -270,7 +270,7 @@ package struct OwnMetadata: Equatable, Sendable {
 /// a Serf cluster `PingdTag`.
 ///
 /// `v` means that the node has lanes (docs/internals/lane-protocol.md §1). `"tls":true` behind the
-/// address means https; older nodes ignore it.
+/// address means https.
 package struct NodeAdvertisement: Equatable, Sendable {
     /// The name of the reserved tag.
     package static let key = PingdTag.name

@@ -58,6 +58,7 @@ package protocol ClusterNode: MemberSource {
     >
     func tryLink(to name: String, at address: String, _ size: LinkTestSize) async -> LinkTest?
     func send(_ outgoing: MessageBatch) async -> Result<BatchResult, BatchError>
+    func refusal(ofKey key: [UInt8], at address: String) async -> String?
     func keyring() async -> [[UInt8]]?
     func changeKeys(_ change: KeyChange, _ key: [UInt8]) async throws(KeyError)
     func withSerf<Value: Sendable>(

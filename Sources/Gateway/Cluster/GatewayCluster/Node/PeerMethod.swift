@@ -23,6 +23,7 @@ package enum PeerMethod: String, CaseIterable {
     case view = "pingd.view"
     case findings = "pingd.findings"
     case traffic = "pingd.traffic"
+    case requests = "pingd.requests"
     case sites = "pingd.sites"
     case test = "pingd.test"
     case forget = "pingd.forget"
@@ -60,6 +61,8 @@ package enum PeerMethod: String, CaseIterable {
         case .view: Rules(bodyLimit: 64, replyLimit: 512 << 10, permission: .read)
         case .findings: Rules(bodyLimit: 64, replyLimit: 256 << 10)
         case .traffic, .sites, .tombstones, .past: Rules(bodyLimit: 64, replyLimit: 1 << 20)
+        // The reply has up to 1,000 requests, whose texts may need escapes.
+        case .requests: Rules(bodyLimit: 256, replyLimit: 8 << 20)
         case .record:
             Rules(bodyLimit: RecordRequest.maximumBytes, replyLimit: ServiceRecord.maximumBytes)
         case .test:

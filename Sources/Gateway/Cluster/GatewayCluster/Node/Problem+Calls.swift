@@ -69,14 +69,6 @@ extension Problem {
 
 /// Reads of another member's API (`GET /nodes/{name}/{path}`).
 extension Problem {
-    /// The member runs the first release.
-    static func notReadable(_ member: String) -> Problem {
-        let detail =
-            "\"\(member)\" runs an older pingd, which shows other nodes only its self; update it, "
-            + "or ask it directly."
-        return Problem(.badGateway, "member-too-old", detail)
-    }
-
     static func answerTooLarge(_ member: String, limit: Int) -> Problem {
         let detail =
             "The response of \"\(member)\" is larger than \(limit) bytes; ask for less, or ask it "
@@ -179,13 +171,6 @@ extension Problem {
         "loop-detected",
         "The request has passed this node before; an application sends it in a circle."
     )
-
-    /// The member runs an earlier version, which knows no upgrades.
-    package static func proxyUpgrade(_ member: String) -> Problem {
-        let detail =
-            "\"\(member)\" runs an older pingd, which supports only HTTP here; update it."
-        return Problem(.notImplemented, "upgrade-not-supported", detail)
-    }
 
     /// The request came to the API, and the applications have an address of their own.
     package static func proxyElsewhere(_ address: String) -> Problem {

@@ -11,8 +11,7 @@ import TextForms
 
 /// `GET /nodes/{name}/{path}`: reads the API of another member, over a lane.
 ///
-/// Every pingd answers the method `self`. Later ones than the first release answer the other paths
-/// too, by the method `pingd.read`.
+/// The method `self` answers that path, and `pingd.read` the others.
 package final class NodesRoute: Sendable {
     /// Paths of one segment that may be read; `members` and `services` have more below them.
     static let paths = [
@@ -31,9 +30,9 @@ package final class NodesRoute: Sendable {
     package init(access: NodeAccess) { self.access = access }
 
     package func add(to router: inout Router) {
-        router.on(.get, "/nodes/{name}/{path}", for: .read, handle: read)
-        router.on(.get, "/nodes/{name}/members/{member}", for: .read, handle: read)
-        router.on(.get, "/nodes/{name}/services/{service}", for: .read, handle: read)
+        router.on(.get, "/nodes/{name}/{path}", for: .status, handle: read)
+        router.on(.get, "/nodes/{name}/members/{member}", for: .status, handle: read)
+        router.on(.get, "/nodes/{name}/services/{service}", for: .status, handle: read)
     }
 
     private func read(_ request: Request) throws(Problem) -> Handling {
@@ -83,7 +82,6 @@ package final class NodesRoute: Sendable {
         } catch {
             switch error {
             case .tooLarge(let limit): throw .answerTooLarge(member, limit: limit)
-            case .unknownMethod: throw .notReadable(member)
             default: throw .call(error, member, method: method.rawValue)
             }
         }
@@ -107,7 +105,7 @@ package struct NodeReads: Sendable {
     package init(_ routes: Router, admission: AccessControl) {
         var routes = routes
         routes.admission = { head in
-            guard head.group == .read, admission.allows(.read) else {
+            guard head.group == .status, admission.allows(.read) else {
                 return Problem.notPermitted(.read, isTokenAtFault: false).response
             }
             return nil

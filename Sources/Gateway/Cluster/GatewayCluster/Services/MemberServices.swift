@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import Findings
+import MemberTraits
 package import Memberlist
 import Messaging
 import Reactor

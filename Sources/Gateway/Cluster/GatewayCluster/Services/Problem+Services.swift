@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Findings
 import GatewayAPI
 package import GatewayRequests
 import HTTP1
 import HTTPServer
 import Memberlist
 package import ServiceRouting
+import TextForms
 
 /// Requests that name a service.
 extension Problem {

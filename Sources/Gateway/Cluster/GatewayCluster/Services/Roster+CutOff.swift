@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Findings
 import Journal
 import LinkDiagnosis
+import MemberTraits
 import Memberlist
 package import ServiceRouting
 

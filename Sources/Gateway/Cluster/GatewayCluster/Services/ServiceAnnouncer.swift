@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-package import Findings
 package import GatewayRequests
+package import MemberTraits
 import Memberlist
 import Reactor
 package import ServiceRouting

@@ -104,6 +104,8 @@ package final class ServiceCatalog: Sendable {
     package let version: UInt64
     /// False while the node has not found its cluster, so that instances may be missing.
     package let isComplete: Bool
+    /// See `RosterSnapshot.doubt`.
+    package let doubt: Problem?
     /// The members that are alive or suspect, and whose latest record has not arrived.
     package let behind: [MemberServices]
     /// False for an observer and a node without lanes, which read only tags.
@@ -139,7 +141,7 @@ package final class ServiceCatalog: Sendable {
         }
         sources = (snapshot.byName, records.held)
         version = snapshot.version
-        isComplete = roster.isComplete
+        (isComplete, doubt) = (roster.isComplete, roster.doubt)
         fetchesRecords = records.fetches
         let isFetching: Bool = self.behind.contains { $0.isAwaited && $0.held.record == nil }
         hasCaughtUp =
@@ -183,8 +185,7 @@ package final class ServiceCatalog: Sendable {
         let service: Service? = name.flatMap { index[$0] }
         if let name, service?.healthy.isEmpty != false, mayHide(name) { throw notKnown(name) }
         if let service { return service }
-        guard isComplete else { throw .membersNotKnown }
-        throw .noSuchService(text, among: index.names.map(\.text))
+        throw doubt ?? .noSuchService(text, among: index.names.map(\.text))
     }
 
     package func service(_ name: ServiceName) throws(Problem) -> Service {

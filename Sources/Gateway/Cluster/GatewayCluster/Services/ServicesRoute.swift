@@ -13,8 +13,8 @@ package struct ServicesRoute: Sendable {
     package init(roster: Roster) { self.roster = roster }
 
     package func add(to router: inout Router) {
-        router.on(.get, "/services", for: .read, respond: list)
-        router.on(.get, "/services/{name}", for: .read, respond: single)
+        router.on(.get, "/services", for: .status, respond: list)
+        router.on(.get, "/services/{name}", for: .status, respond: single)
     }
 
     private func list(_ request: Request) throws(Problem) -> Response {
@@ -22,6 +22,7 @@ package struct ServicesRoute: Sendable {
         let catalog: ServiceCatalog = try roster.services()
         var body = ServicesBody(services: catalog.services.map { ServiceBody($0, in: catalog) })
         if !catalog.behind.isEmpty { body.notKnown = catalog.behind.map(\.member.name) }
+        if catalog.doubt != nil { body.complete = false }
         return Response(json: body, capacity: 1_024)
     }
 
@@ -30,6 +31,8 @@ package struct ServicesRoute: Sendable {
         let catalog = try roster.services()
         let text = request.parameters["name"] ?? ""
         let service: Service = try catalog.listed(text)
-        return Response(json: ServiceBody(service, in: catalog), capacity: 1_024)
+        var body = ServiceBody(service, in: catalog)
+        if catalog.doubt != nil { body.complete = false }
+        return Response(json: body, capacity: 1_024)
     }
 }

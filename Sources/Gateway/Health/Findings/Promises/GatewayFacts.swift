@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import MemberTraits
+import TextForms
 
 /// The sites of the cluster's gateways, and what each gateway has checked of its own.
 package struct GatewayFacts: Sendable {
@@ -20,7 +22,7 @@ package struct GatewayFacts: Sendable {
     package enum Report: Equatable, Sendable {
         /// The faults by host; `GatewayFacts.anyHost` stands for the hosts without an entry.
         case checked([String: Fault])
-        /// The gateway runs an earlier release, or one of the two nodes has no lanes.
+        /// One of the two nodes has no lanes.
         case unable
         case silent
     }
@@ -75,14 +77,11 @@ package struct GatewayFacts: Sendable {
 
     /// What the gateways cannot tell, a sentence each.
     var unseen: [String] {
-        let outside: [String] =
-            !isClusterWide || sites.isEmpty
-            ? [] : ["Whether visitors reach the sites: nothing has looked at them from outside."]
         let unable: [String] = reports.filter { $1 == .unable }.keys.sorted()
-        guard !unable.isEmpty else { return outside }
-        return outside + [
+        guard !unable.isEmpty else { return [] }
+        return [
             "Whether \(unable.inWords) can serve visitors with a trusted certificate: that takes "
-                + "lanes, and a pingd after 0.5.0 there."
+                + "lanes."
         ]
     }
 
@@ -180,7 +179,7 @@ package struct GatewayFacts: Sendable {
         if case let silent = asked.filter({ reports[$0] == .silent }), !silent.isEmpty {
             return (.unknown, "It is not known whether \(host) works at \(silent.inWords).")
         }
-        return (.holds, "\(host) is served by \(asked.inWords).")
+        return (.holds, "\(host) is published at \(asked.inWords).")
     }
 }
 

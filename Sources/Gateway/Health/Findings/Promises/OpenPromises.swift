@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import TextForms
 
 /// Remembers for how long each promise has failed or been unknown without a finding.
 ///

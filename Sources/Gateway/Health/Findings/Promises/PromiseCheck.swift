@@ -15,8 +15,8 @@ struct PromiseCheck: Sendable {
             switch self {
             case .members: "No member has failed."
             case .site:
-                "Each gateway serves the site, with a trusted or chosen certificate, and reaches "
-                    + "a healthy instance."
+                "Each gateway is ready for the site, has a trusted or chosen certificate, and "
+                    + "reaches a healthy instance."
             case .service: "The service has a healthy instance."
             case .queue:
                 "The jobs can be counted, each is on two disks if the cluster has two, and due "

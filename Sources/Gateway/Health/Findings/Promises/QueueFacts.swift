@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import GatewayAPI
+import TextForms
 
 /// What is known of job queues, and of the members that store them.
 package struct QueueFacts: Sendable {

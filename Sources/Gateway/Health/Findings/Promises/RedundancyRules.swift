@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
+import MemberTraits
+import TextForms
 
 /// Finds the stops and crashes that have left too few members for a site, a service or a group.
 ///

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayAPI
+
 /// A site, a service or a group that has too few members, and how urgent that is.
 ///
 /// Its time counts from the end that has made it short. For example, a shop has moved away from one

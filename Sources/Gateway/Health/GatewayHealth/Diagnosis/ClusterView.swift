@@ -3,8 +3,6 @@
 import Findings
 import GatewayAPI
 import GatewayCluster
-import GatewayRequests
-import JSONText
 import LinkDiagnosis
 import Memberlist
 import TextForms
@@ -72,111 +70,93 @@ extension MemberSnapshot {
 // MARK: - JSON
 
 extension ClusterView {
+    private struct Reply: APIBody {
+        let version: String
+        let clock: Int64
+        let troubles: [Trouble]
+        let moreTroubles: Int
+        let findings: [FindingBody]
+        let unchecked: [String]?
+        let members: [String]?
+        let unsettled: [String]?
+        let otherKey: [String]?
+        let otherLabel: [String]?
+        let hasQueues: Bool?
+    }
+
+    private struct Trouble: APIBody {
+        /// Sentences of evidence that a view has for each member.
+        private static let sentences: Int = 4
+
+        let name: String
+        let address: String
+        let state: String
+        let since: Int64
+        let cause: String?
+        let reason: String?
+        let advice: String?
+        let evidence: [String]
+
+        init(_ trouble: MemberTrouble) {
+            name = trouble.name
+            address = trouble.address
+            state = trouble.state.rawValue
+            since = trouble.since
+            cause = trouble.diagnosis?.cause.rawValue
+            reason = trouble.diagnosis?.reason
+            advice = trouble.diagnosis?.advice
+            evidence = Array(trouble.evidence.prefix(Self.sentences))
+        }
+
+        var bounded: MemberTrouble {
+            MemberTrouble(
+                name: name.cut(at: 1_024),
+                address: address.cut(at: 128),
+                state: Member.State(rawValue: state) ?? .suspect,
+                since: max(0, since),
+                diagnosis: cause.flatMap(MemberCause.init(rawValue:)).map {
+                    Diagnosis(
+                        $0,
+                        reason: reason?.cut(at: 512) ?? "",
+                        advice: advice?.cut(at: 512) ?? ""
+                    )
+                },
+                evidence: evidence.cut(to: Self.sentences, at: 512)
+            )
+        }
+    }
+
     var json: [UInt8] {
-        var json = JSONWriter(capacity: 256 + 512 * troubles.count)
-        json.openObject()
-        json.member("version", version)
-        json.member("clock", UInt64(max(0, clock)))
-        json.key("troubles")
-        json.openArray()
-        for trouble in troubles.prefix(Self.describedTroubles) { trouble.write(to: &json) }
-        json.closeArray()
-        let more = moreTroubles + max(0, troubles.count - Self.describedTroubles)
-        json.member("moreTroubles", more)
-        json.key("findings")
-        json.openArray()
-        for finding in findings { json.write(finding) }
-        json.closeArray()
-        if !unchecked.isEmpty { json.member("unchecked", unchecked) }
-        json.member("members", members)
-        if members != nil { json.member("unsettled", unsettled) }
-        if refusedReturns != RefusedReturns() {
-            json.member("otherKey", refusedReturns.otherKey)
-            json.member("otherLabel", refusedReturns.otherLabel)
-        }
-        if hasQueues { json.member("hasQueues", true) }
-        json.closeObject()
-        return json.bytes
+        let hasRefused = refusedReturns != RefusedReturns()
+        return Reply(
+            version: version,
+            clock: clock,
+            troubles: troubles.prefix(Self.describedTroubles).map(Trouble.init),
+            moreTroubles: moreTroubles + max(0, troubles.count - Self.describedTroubles),
+            findings: findings,
+            unchecked: unchecked.isEmpty ? nil : unchecked,
+            members: members,
+            unsettled: members == nil ? nil : unsettled,
+            otherKey: hasRefused ? refusedReturns.otherKey : nil,
+            otherLabel: hasRefused ? refusedReturns.otherLabel : nil,
+            hasQueues: hasQueues ? true : nil
+        ).json
     }
 
-    /// Reads what another member has sent, and ignores what it does not know.
-    init(json bytes: [UInt8]) throws(JSONError) {
-        var json = JSONReader(bytes, maximumDepth: 8)
-        self.init()
-        try json.enterObject()
-        while let key = try json.nextKey() {
-            switch key {
-            case "version": version = try json.text(atMost: 64)
-            case "clock": clock = Int64(clamping: try json.number().unsigned ?? 0)
-            case "moreTroubles": moreTroubles = Int(clamping: try json.number().unsigned ?? 0)
-            case "troubles":
-                troubles = try json.array(atMost: Self.describedTroubles) {
-                    json throws(JSONError) in
-                    try MemberTrouble(from: &json)
-                }
-            case "findings":
-                findings = try json.array(atMost: 16) { json throws(JSONError) in
-                    try FindingBody(from: &json)
-                }
-            case "unchecked":
-                unchecked = try json.texts(atMost: SharedFindings.gapLimit, ofBytes: 512)
-            case "hasQueues": hasQueues = try json.bool()
-            case "members": members = try json.names()
-            case "unsettled": unsettled = try json.names()
-            case "otherKey": refusedReturns.otherKey = try json.names(atMost: RefusedReturns.limit)
-            case "otherLabel":
-                refusedReturns.otherLabel = try json.names(atMost: RefusedReturns.limit)
-            default: try json.skip()
-            }
-        }
-        try json.finish()
-    }
-}
-
-extension MemberTrouble {
-    /// Sentences of evidence that a view has for each member.
-    private static let sentences = 4
-
-    fileprivate func write(to json: inout JSONWriter) {
-        json.openObject()
-        json.member("name", name)
-        json.member("address", address)
-        json.member("state", state.rawValue)
-        json.member("since", UInt64(max(0, since)))
-        json.member("cause", diagnosis?.cause.rawValue)
-        json.member("reason", diagnosis?.reason)
-        json.member("advice", diagnosis?.advice)
-        json.member("evidence", Array(evidence.prefix(Self.sentences)))
-        json.closeObject()
-    }
-
-    fileprivate init(from json: inout JSONReader) throws(JSONError) {
-        self.init(name: "", address: "", state: .suspect, since: 0)
-        var cause = MemberCause?.none
-        var reason = ""
-        var advice = ""
-        try json.enterObject()
-        while let key = try json.nextKey() {
-            switch key {
-            case "name": name = try json.text(atMost: 1_024)
-            case "address": address = try json.text(atMost: 128)
-            case "state": state = Member.State(rawValue: try json.text(atMost: 16)) ?? .suspect
-            case "since": since = Int64(clamping: try json.number().unsigned ?? 0)
-            case "cause": cause = MemberCause(rawValue: try json.text(atMost: 64))
-            case "reason": reason = try json.text(atMost: 512)
-            case "advice": advice = try json.text(atMost: 512)
-            case "evidence": evidence = try json.texts(atMost: Self.sentences, ofBytes: 512)
-            default: try json.skip()
-            }
-        }
-        diagnosis = cause.map { Diagnosis($0, reason: reason, advice: advice) }
-    }
-}
-
-extension JSONReader {
-    fileprivate mutating func names(atMost limit: Int = ClusterView.nameLimit) throws(JSONError)
-        -> [String]
-    {
-        try texts(atMost: limit, ofBytes: 1_024)
+    init(json: [UInt8]) throws {
+        let reply = try Reply(json: json)
+        self.init(
+            version: reply.version.cut(at: 64),
+            clock: max(0, reply.clock),
+            troubles: reply.troubles.prefix(Self.describedTroubles).map(\.bounded),
+            moreTroubles: max(0, reply.moreTroubles),
+            findings: reply.findings.prefix(16).map(\.bounded),
+            unchecked: reply.unchecked?.cut(to: SharedFindings.gapLimit, at: 512) ?? [],
+            members: reply.members?.cut(to: Self.nameLimit, at: 1_024),
+            unsettled: reply.unsettled?.cut(to: Self.nameLimit, at: 1_024) ?? [],
+            hasQueues: reply.hasQueues == true
+        )
+        refusedReturns.otherKey = reply.otherKey?.cut(to: RefusedReturns.limit, at: 1_024) ?? []
+        refusedReturns.otherLabel = reply.otherLabel?.cut(to: RefusedReturns.limit, at: 1_024) ?? []
     }
 }

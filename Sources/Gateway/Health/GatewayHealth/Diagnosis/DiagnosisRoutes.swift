@@ -18,8 +18,6 @@ package struct DiagnosisRoutes: NodeFeature {
     private let server: ServerReference
 
     package init(_ selfCheck: SelfCheck, _ settings: GatewaySettings, _ server: ServerReference) {
-        var selfCheck: SelfCheck = selfCheck
-        selfCheck.overridingKeyring = settings.overridingKeyring
         let access: NodeAccess = selfCheck.access
         self.selfCheck = selfCheck
         self.server = server
@@ -29,7 +27,7 @@ package struct DiagnosisRoutes: NodeFeature {
             history: selfCheck.history,
             miss: selfCheck.traffic.miss
         )
-        findings = OwnFindings(selfCheck, inquiry: inquiry, editor: selfCheck.editor)
+        findings = OwnFindings(selfCheck, inquiry: inquiry, version: settings.version)
         timer = SelfCheckTimer(findings, interval: settings.selfCheckInterval)
         others = FindingCollector(access, interval: settings.selfCheckInterval)
         linkTests = LinkTestCalls(access: access)

@@ -7,6 +7,7 @@ import Inspection
 import LinkDiagnosis
 import Memberlist
 import Reactor
+import TextForms
 import Wire
 
 /// Collects what members answer during a run of the doctor, and makes the response of it.
@@ -16,8 +17,6 @@ struct DoctorReport: Sendable {
     private var foreign: [ViewComparison.Witness] = []
     /// Why members have given no view or no link tests, a sentence each.
     private var silent: [String: String] = [:]
-    /// Silent members that run a release without views; others can try them all the same.
-    private var older: Set<String> = []
 
     /// Whether a member that has answered may have a part of a job queue.
     var hasQueues: Bool { witnesses.values.contains(where: \.view.hasQueues) }
@@ -28,9 +27,6 @@ struct DoctorReport: Sendable {
         case .view(let witness): witnesses[name] = witness
         case .notAsked: break
         case .silent(let reason): silent[name] = reason
-        case .older:
-            silent[name] = "It runs an older pingd, which does not support this."
-            older.insert(name)
         }
     }
 
@@ -114,11 +110,6 @@ struct DoctorReport: Sendable {
         let links: [FindingBody] = words.findings(of: conclusion.faults)
         var facts: ClusterFacts = own.facts(links: links, areTested: true)
         facts.gaps += unchecked(conclusion)
-        if !older.isEmpty {
-            facts.unseen.append(
-                "The state of \(older.sorted().inWords): an earlier pingd runs there."
-            )
-        }
         comparison.add(to: &facts, conclusion)
         let assessment = Assessment(facts)
         let asked = Set(witnesses.keys).union(silent.keys)
@@ -145,7 +136,7 @@ struct DoctorReport: Sendable {
     /// What could not be checked, and no fault explains.
     private func unchecked(_ conclusion: DoctorRun.Conclusion) -> [String] {
         let explained = Set(conclusion.faults.flatMap { $0.links.flatMap { [$0.from, $0.to] } })
-        let mute = Set(silent.keys).subtracting(older).subtracting(explained).sorted()
+        let mute = Set(silent.keys).subtracting(explained).sorted()
         let untried = conclusion.untried.filter { !mute.contains($0) && !explained.contains($0) }
         var sentences: [String] = []
         if !mute.isEmpty { sentences.append("\(mute.inWords) did not answer the doctor.") }

@@ -5,6 +5,7 @@ import GatewayAPI
 import GatewayCluster
 import LinkDiagnosis
 import Memberlist
+import TextForms
 
 /// Puts the faults of an `Explanation` into words, as findings.
 struct FaultReport: Sendable {

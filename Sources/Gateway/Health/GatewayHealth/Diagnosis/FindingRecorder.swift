@@ -4,6 +4,7 @@ import Findings
 import GatewayAPI
 import GatewayCluster
 import Memberlist
+import Reactor
 import Synchronization
 
 /// Writes the beginnings and ends of findings to the history, for a node and for an observer.
@@ -19,14 +20,14 @@ final class FindingRecorder: Sendable {
         of source: any MemberSource
     ) {
         let changes: [FindingTracker.Change] = tracker.withLock {
-            $0.update(findings, knowsMembers: roster.isComplete)
+            $0.update(findings, knowsMembers: roster.isComplete, at: UnixTime.now.milliseconds)
         }
         guard !changes.isEmpty else { return }
         source.perform {
             for change in changes {
                 let subject: String = change.finding.member ?? name
                 let type: HistoryType = change.hasEnded ? .findingEnd : .findingBegin
-                history.append(type, of: subject) { number, at in
+                history.append(type, of: subject, at: change.at) { number, at in
                     let member: Member? = roster.snapshot.member(named: subject)
                     return HistoryEntryBody(
                         number: number,

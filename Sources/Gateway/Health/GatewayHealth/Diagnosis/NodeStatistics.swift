@@ -80,6 +80,7 @@ struct JournalUsage: Sendable {
     var stuck: [StuckConsumer] = []
     /// The messages of the inbox that wait for a reader.
     var backlog: Amount = .zero
+    var hasDurableBacklog: Bool = true
     var unread = UnreadMessages()
     var hasHadReader: Bool = true
     /// The members for which durable messages wait.
@@ -95,6 +96,7 @@ struct JournalUsage: Sendable {
         facts.lacksRoom = lacksRoom
         facts.isComplete = isComplete
         facts.backlog = backlog.messages
+        facts.hasDurableBacklog = hasDurableBacklog
         facts.deadLetters = deadLetters
         facts.damaged = damaged
         facts.discardsAbandoned = limits.discardsAbandoned
@@ -148,6 +150,7 @@ struct CountsByName: Sendable {
         counts.refusedConnections = sum([
             .connectionsRefused, .connectionsRefusedForAddress, .acceptFailures,
         ])
+        counts.cutConnections = self[.cutForMemory]
         counts.sentCopies = sum(CountName.sentCopies)
         counts.failedCopies = sum(CountName.failedCopies)
         counts.unstoredMessages = self[.inboxMessagesLost]

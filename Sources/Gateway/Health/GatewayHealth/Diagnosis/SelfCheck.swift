@@ -11,6 +11,7 @@ package import GatewayRequests
 package import GatewayTraffic
 import Journal
 import LinkDiagnosis
+import MemberTraits
 import Memberlist
 import Reactor
 import Synchronization
@@ -40,6 +41,8 @@ package struct SelfCheck: Sendable {
         var queues: QueueReport?
         /// The same for the sites.
         var gateways: GatewayFacts?
+        /// Only `status` has the sums of all gateways for these.
+        var unsuccessful: [UnsuccessfulRequests] = []
         /// What the other members have found, if they were asked.
         var reports: MemberReports?
         /// The members that left before this node joined, and whose tags it does not know.
@@ -65,8 +68,8 @@ package struct SelfCheck: Sendable {
                 facts.gossipAge = MonotonicClock.now - lastAnswer
             }
             facts.reportAge = max(reports?.age ?? .zero, node.age ?? .zero)
-            facts.unseen = reports?.unseen ?? []
             facts.gateways = gateways
+            facts.unsuccessful = unsuccessful
             facts.openPromises = openPromises
             facts.services = services
             facts.missingRecords = missingRecords
@@ -102,10 +105,10 @@ package struct SelfCheck: Sendable {
     let tokens: RefusedTokens
     let editor: MetadataEditor
     let nodeProbe: NodeProbe
-    var overridingKeyring: String?
     package var reloads: ReloadReport?
     let recent = RecentCounts(start: MonotonicClock.now)
     let api = APIWatch()
+    private let pings: DeadMemberPings
     private let probe = JournalProbe()
     private let forming = FormingWatch()
     private let rosterFacts = RosterFacts()
@@ -129,6 +132,7 @@ package struct SelfCheck: Sendable {
         self.tokens = tokens
         self.editor = editor
         nodeProbe = NodeProbe(access)
+        pings = DeadMemberPings(access)
     }
 
     var feed: Feed { messages.feed }
@@ -142,7 +146,7 @@ package struct SelfCheck: Sendable {
         let isForming: Bool = forming.isForming(roster.snapshot, at: now)
         var watch = MemberWatch(history: history, report, at: now)
         watch.formedAt = isForming ? nil : forming.lastForming
-        let troubles = watch.troubles(in: roster, members)
+        let troubles = pings.correct(watch.troubles(in: roster, members))
         let readings = counts.now(with: report)
         let readiness = access.node.readiness
         var statistics = processFacts(report)
@@ -216,13 +220,13 @@ package struct SelfCheck: Sendable {
     }
 
     private func addOwnParts(to facts: inout NodeFacts) {
-        facts.overridingKeyring = overridingKeyring
         facts.reload = reloads?.state ?? ReloadState()
         facts.apiFailures = api.failures
         facts.refusedTokens = tokens.persisting(at: MonotonicClock.now)
         facts.droppedTags = editor.present.dropped(of: [.sites, .lostServices])
         facts.lacksRoomForJobTag = queues.lacksRoomForTag
         facts.jobDiskTrouble = queues.diskTrouble
+        facts.lateAcknowledgements = queues.lateAcknowledgements
         facts.damagedJobs = queues.damagedJobs
     }
 
@@ -267,6 +271,7 @@ package struct SelfCheck: Sendable {
         stored.trouble = trouble.map { "\($0)" }
         stored.lacksRoom = trouble?.isDiskFull ?? journal.statistics.lacksRoom
         stored.backlog = journal.statistics.backlog.total
+        stored.hasDurableBacklog = journal.statistics.backlog.durable.messages > 0
         async let consumers = journal.perform(.consumers(), within: Self.timeout)
         async let unread = journal.perform(.unread(limit: 5), within: Self.timeout)
         async let recipients = journal.perform(.recipients(limit: 1_000), within: Self.timeout)

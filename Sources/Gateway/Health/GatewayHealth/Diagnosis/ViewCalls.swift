@@ -13,10 +13,8 @@ package struct ViewCalls: Sendable {
     /// What a member has answered.
     enum PeerView: Sendable {
         case view(ViewComparison.Witness)
-        /// The member has no lanes, or has left meanwhile; so it is not asked.
+        /// The member is another program, has no lanes, or has left meanwhile.
         case notAsked
-        /// The member runs a release that does not have the method.
-        case older
         /// The member has given no view; the reason is a sentence.
         case silent(String)
     }
@@ -95,11 +93,10 @@ package struct ViewCalls: Sendable {
 
     static func answer(to error: CallError) -> PeerView {
         switch error {
-        case .unknownMethod: .older
         case .busy: .silent("It has too many calls at the moment.")
         case .failed, .requestTooLarge: .silent("It failed to answer.")
         case .tooLarge: .silent("Its answer is too large.")
-        case .notCapable, .unknownMember, .memberNotAlive: .notAsked
+        case .unknownMethod, .notCapable, .unknownMember, .memberNotAlive: .notAsked
         case .unreachable: .silent("It could not be reached.")
         default: .silent("It did not answer in time.")
         }

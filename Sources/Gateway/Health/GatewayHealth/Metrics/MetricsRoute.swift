@@ -34,7 +34,7 @@ struct MetricsRoute: Sendable {
     private var traffic: TrafficFeature? { findings?.selfCheck.traffic }
 
     func add(to router: inout Router) {
-        router.on(.get, "/metrics", for: .read, handle: metrics)
+        router.on(.get, "/metrics", for: .status, handle: metrics)
     }
 
     private func metrics(_: Request) -> Handling {
@@ -55,13 +55,15 @@ struct MetricsRoute: Sendable {
     }
 
     private func response(_ found: Scrape.Found) -> Response {
-        var writer = ExpositionWriter(capacity: 48 * 1_024)
+        let requests = traffic?.snapshot(beside: roster.servicesSoFar) ?? TrafficSnapshot()
+        let series: Int = requests.table.tallies.count + requests.sites.count
+        var writer = ExpositionWriter(capacity: (48 + 2 * series) * 1_024)
         writeNode(found.report, to: &writer)
         let members = memberCounts
         writer.begin(.gauge("pingd_members", "Members that GET /members lists, by state."))
         for (state, count) in members { writer.sample(count, LabelText([("state", state)])) }
         roster.servicesSoFar.write(to: &writer)
-        (traffic?.snapshot(beside: roster.servicesSoFar) ?? TrafficSnapshot()).write(to: &writer)
+        requests.write(to: &writer)
         writer.write(traffic?.expectations ?? [])
         verdict().write(to: &writer)
         if queues != nil {

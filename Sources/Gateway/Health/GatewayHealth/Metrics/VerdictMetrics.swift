@@ -3,6 +3,7 @@
 import Determinism
 import Findings
 import GatewayAPI
+import MemberTraits
 import PrometheusText
 
 /// What `GET /metrics` says of a node's or an observer's verdict; the packaged alerts rest on it.

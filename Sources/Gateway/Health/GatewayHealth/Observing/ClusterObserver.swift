@@ -63,7 +63,7 @@ package final class ClusterObserver: MemberSource {
 
     let startedAt: Instant = MonotonicClock.now
     private let logger: Logger
-    private let lookup: GivenAddressLookup
+    private let lookup = GivenAddressLookup()
     private let recorder = FindingRecorder()
     private let state: Mutex<State>
     private let progress: Mutex<Progress>
@@ -73,7 +73,6 @@ package final class ClusterObserver: MemberSource {
     /// Throws if the system has no threads or descriptors left.
     package init(_ settings: ObserverSettings, logger: Logger) throws(Errno) {
         self.logger = logger
-        lookup = try GivenAddressLookup()
         // Microseconds since 1970, as a node has them: higher than the versions of an earlier run.
         let version = UInt64(max(2, UnixTime.now.microseconds))
         let snapshot = MemberSnapshot(version: version, localName: "", members: [])

@@ -19,19 +19,15 @@ final class GivenAddressLookup: Sendable {
     /// How long a round waits for the resolver.
     private static let timeout: Duration = .seconds(5)
 
-    private let thread: LoopRemote
+    private let pool = BlockingPool(name: "resolver")
     private let isBusy = Atomic<Bool>(false)
     private let latest = Mutex(Found())
-
-    init() throws(Errno) { thread = try LoopThread.start(name: "observer-dns") { _ in } }
-
-    deinit { thread.post { $0.stop() } }
 
     /// Returns every address of each name; if the resolver is slow, those that it found last.
     func find(_ given: [GivenAddress]) async -> Found {
         if !isBusy.exchange(true, ordering: .acquiringAndReleasing) {
             let waiter = Waiter<Found>()
-            thread.post { [self] _ in
+            pool.run { [self] in
                 let found: Found = Self.resolve(given)
                 latest.withLock { $0 = found }
                 isBusy.store(false, ordering: .releasing)

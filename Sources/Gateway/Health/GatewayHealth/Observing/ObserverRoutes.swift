@@ -25,7 +25,8 @@ package struct ObserverRoutes: Sendable {
         ("/rtt", .read), ("/nodes/{path...}", .read), ("/services/{name}/{path...}", .send),
         ("/certificates/{host}/renew", .operate),
         ("/leave/preview", .operate), ("/consumers/{name}/preview", .operate),
-        ("/queues", .read), ("/queues/{path...}", .read), ("/jobs/{path...}", .operate),
+        ("/requests", .read), ("/queues", .read), ("/queues/{path...}", .read),
+        ("/jobs/{path...}", .operate),
     ]
 
     package let sampler: Sampler
@@ -60,8 +61,8 @@ package struct ObserverRoutes: Sendable {
     }
 
     package func add(to router: inout Router) {
-        router.on(.get, "/self", for: .read, respond: show)
-        router.on(.get, "/status", for: .read, respond: status)
+        router.on(.get, "/self", for: .status, respond: show)
+        router.on(.get, "/status", for: .status, respond: status)
         router.on(.get, "/doctor", for: .read, respond: doctor)
         router.on(.post, "/members/{name}/forget", for: .operate, respond: forget)
         router.on(.get, "/members/{name}/forget/preview", for: .operate, respond: previewForget)

@@ -196,7 +196,7 @@ package struct SamplesRoute: Sendable {
     package init(sampler: Sampler) { self.sampler = sampler }
 
     package func add(to router: inout Router) {
-        router.on(.get, "/samples", for: .read, respond: samples)
+        router.on(.get, "/samples", for: .status, respond: samples)
     }
 
     private func samples(_ request: Request) throws(Problem) -> Response {

@@ -10,20 +10,25 @@ import Synchronization
 
 /// Makes the calls of a `FindingPoll`, when a client asks for the status.
 final class FindingCollector: Sendable {
-    /// What a member without the method `pingd.findings` understands, until it restarts.
-    private struct Release: Sendable {
+    /// One life of a member that has neither method, such as a program that embeds the library.
+    private struct OtherProgram: Sendable {
         let incarnation: UInt32
         let since: Int64
-        let hasView: Bool
 
-        func holds(for member: Member) -> Bool {
+        init(_ member: Member) {
+            incarnation = member.incarnation
+            since = member.sinceUnixMilliseconds
+        }
+
+        func isSame(as member: Member) -> Bool {
             member.incarnation == incarnation && member.sinceUnixMilliseconds == since
         }
     }
 
     private struct State: Sendable {
         var copies = TaggedDocuments<FindingPoll.Copy>()
-        var releases: [String: Release] = [:]
+        /// They are not asked again, so that they use up no calls.
+        var otherPrograms: [String: OtherProgram] = [:]
         var nextExchange: Instant = .origin
     }
 
@@ -64,13 +69,13 @@ final class FindingCollector: Sendable {
             others.filter { asksUntagged || $0.tag != nil },
             asksQuiet: others.count(where: \.hasLanes) < Self.smallCluster
         )
-        let releases = state.withLock { state in
-            state.releases = state.releases.filter { name, release in
-                roster.member(named: name).map(release.holds) == true
+        let unable = state.withLock { state in
+            state.otherPrograms = state.otherPrograms.filter { name, program in
+                roster.member(named: name).map(program.isSame) == true
             }
-            return state.releases
+            return state.otherPrograms.keys
         }
-        for (name, release) in releases where !release.hasView { poll.take(.unable, of: name) }
+        for name in unable { poll.take(.unable, of: name) }
         let first = poll.firstRound
         await ask(first, in: roster, for: &poll)
         await ask(poll.secondRound(after: first.count), in: roster, for: &poll)
@@ -95,32 +100,33 @@ final class FindingCollector: Sendable {
 
     private func answer(of member: Member, _ digest: String) async -> FindingPoll.Answer {
         let end = MonotonicClock.now + Self.timeout
-        if state.withLock({ $0.releases[member.name] }) == nil {
-            do throws(CallError) {
-                let json = try await access.call(.findings, of: member.name, within: Self.timeout)
-                guard var shared = try? SharedFindings(json: json) else { return .silent }
-                let heard: UInt32 = await incarnation(
-                    of: member,
-                    wanted: shared.incarnation,
-                    until: end
-                )
-                shared.compare(with: heard, of: member.name)
-                return .findings(shared)
-            } catch {
-                guard case .unknownMethod = error else { return Self.answer(to: error) }
-            }
-        }
+        var shared: SharedFindings?
         do throws(CallError) {
-            let rest = max(.milliseconds(1), end - MonotonicClock.now)
-            let body = Array(digest.utf8)
-            let json = try await access.call(.view, of: member.name, body: body, within: rest)
-            remember(member, hasView: true)
-            guard let view = try? ClusterView(json: json) else { return .silent }
-            return .older(SharedFindings(view, of: member.name))
+            let json = try await access.call(.findings, of: member.name, within: Self.timeout)
+            guard let read = try? SharedFindings(json: json) else { return .silent }
+            shared = read
         } catch {
-            if case .unknownMethod = error { remember(member, hasView: false) }
-            return Self.answer(to: error)
+            guard case .unknownMethod = error else { return Self.answer(to: error) }
         }
+        // Up to 0.9.0, only a member's view has its version.
+        if shared?.version == nil {
+            do throws(CallError) {
+                let rest = max(.milliseconds(1), end - MonotonicClock.now)
+                let body = Array(digest.utf8)
+                let json = try await access.call(.view, of: member.name, body: body, within: rest)
+                let version = (try? ClusterView(json: json))?.version
+                if let finding = version.flatMap({ ViewRules.tooOld(member.name, $0) }) {
+                    return .tooOld(finding)
+                }
+            } catch .unknownMethod where shared == nil {
+                state.withLock { $0.otherPrograms[member.name] = OtherProgram(member) }
+                return .unable
+            } catch {}
+        }
+        guard var shared else { return .silent }
+        let heard = await incarnation(of: member, wanted: shared.incarnation, until: end)
+        shared.compare(with: heard, of: member.name)
+        return .findings(shared)
     }
 
     /// The member's incarnation as this node knows it, after an exchange of tables if that is old.
@@ -144,32 +150,10 @@ final class FindingCollector: Sendable {
         return heard()
     }
 
-    private func remember(_ member: Member, hasView: Bool) {
-        let release = Release(
-            incarnation: member.incarnation,
-            since: member.sinceUnixMilliseconds,
-            hasView: hasView
-        )
-        state.withLock { $0.releases[member.name] = release }
-    }
-
     private static func answer(to error: CallError) -> FindingPoll.Answer {
         switch error {
         case .unknownMethod, .notCapable, .unknownMember, .memberNotAlive: .unable
         default: .silent
-        }
-    }
-}
-
-extension SharedFindings {
-    /// Takes the findings of an earlier release, whose advice assumes a reader at its own host.
-    fileprivate init(_ view: ClusterView, of member: String) {
-        self.init()
-        findings = view.findings.filter { !$0.isNote }.map { finding in
-            var finding = finding
-            finding.member = member
-            finding.advice = "On \(member): \(finding.advice)"
-            return finding
         }
     }
 }

@@ -3,6 +3,7 @@
 import Findings
 import GatewayAPI
 import GatewayCluster
+import TextForms
 
 /// Decides which members are asked for their findings, and what their answers and silences mean.
 ///
@@ -10,8 +11,8 @@ import GatewayCluster
 struct FindingPoll: Sendable {
     enum Answer: Sendable {
         case findings(SharedFindings)
-        /// What a member of an earlier release has found out about itself.
-        case older(SharedFindings)
+        /// The member runs a release whose protocol this node does not speak.
+        case tooOld(FindingBody)
         /// The member is another program, or one of the two has no lanes.
         case unable
         case silent
@@ -104,6 +105,8 @@ struct FindingPoll: Sendable {
                 if case .findings(let shared) = answers[name] {
                     reports.add(shared, of: name, alike: name == speaker ? unasked : [], at: now)
                     copies.add(Copy(shared: shared, member: name, at: now))
+                } else if case .tooOld(let finding) = answers[name] {
+                    reports.add(tooOld: finding, of: name)
                 } else if let copy = copies.byTag[Copy.Tag(member: name, value: group.tag)] {
                     reports.add(old: copy, of: name)
                 } else {
@@ -111,15 +114,10 @@ struct FindingPoll: Sendable {
                 }
             }
         }
-        for case (let name, .findings(let shared)) in answers where !shared.keepsLosses {
-            reports.forgetful.append(name)
-        }
         for name in untagged {
             switch answers[name] {
             case .findings(let shared): reports.add(shared, of: name, at: now)
-            case .older(let shared):
-                reports.add(shared, of: name, at: now)
-                reports.coverage.older.append(name)
+            case .tooOld(let finding): reports.add(tooOld: finding, of: name)
             case .unable: reports.coverage.unable += 1
             case .silent, nil: reports.miss(name, announcing: nil)
             }
@@ -136,24 +134,11 @@ struct MemberReports: Sendable {
     /// How old the self-checks behind the members' tags are, at most.
     var age: Duration = .zero
 
-    /// The members that have answered, and forget a loss when an instance tries to start.
-    fileprivate var forgetful: [String] = []
-
-    /// What members of earlier releases do not tell, a sentence each.
-    var unseen: [String] {
-        [
-            (coverage.older, "The links and sites of"),
-            (forgetful.sorted(), "Instances that fail to start again at"),
-        ]
-        .filter { !$0.0.isEmpty }.map { "\($1) \($0.inWords): an earlier pingd runs there." }
-    }
-
     /// The same with only the findings about members that have stopped.
     var absences: MemberReports {
         var reports = MemberReports()
         reports.findings = findings.filter { $0.kind?.isOfAbsentMember == true }
         reports.gaps = gaps
-        reports.forgetful = forgetful
         return reports
     }
 
@@ -180,6 +165,11 @@ struct MemberReports: Sendable {
     fileprivate mutating func add(old copy: FindingPoll.Copy, of member: String) {
         findings += copy.shared.attributed(to: member, at: copy.at)
         coverage.missing.append(member)
+    }
+
+    fileprivate mutating func add(tooOld finding: FindingBody, of member: String) {
+        findings.append(finding)
+        coverage.older.append(member)
     }
 
     fileprivate mutating func miss(_ member: String, announcing tag: FindingTag?) {

@@ -6,6 +6,7 @@ import GatewayAPI
 import GatewayCluster
 import GatewayRequests
 import GatewayTraffic
+import MemberTraits
 package import Memberlist
 import Reactor
 import Synchronization
@@ -34,14 +35,16 @@ package final class OwnFindings: Sendable {
     let selfCheck: SelfCheck
     private let inquiry: RosterInquiry
     private let editor: MetadataEditor
+    private let version: String
     /// Whether the latest self-check that other members have asked for has succeeded.
     private let calls = SharedTask<Bool>(for: .milliseconds(500))
     private let state = Mutex(State())
 
-    init(_ selfCheck: SelfCheck, inquiry: RosterInquiry, editor: MetadataEditor) {
+    init(_ selfCheck: SelfCheck, inquiry: RosterInquiry, version: String) {
+        self.version = version
         self.inquiry = inquiry
         self.selfCheck = selfCheck
-        self.editor = editor
+        editor = selfCheck.editor
     }
 
     /// Whether the last self-check has left something to watch.
@@ -84,7 +87,7 @@ package final class OwnFindings: Sendable {
                 isAlive: found.members.isAlive,
                 at: now
             )
-            state.shared.keepsLosses = true
+            state.shared.version = version
             state.shared.incarnation = found.report.incarnation
             let tag = FindingTag(state.shared, toldBy: found.report.name)
             let withholds: Bool = Self.withholds(state.shared, by: found.node)

@@ -25,7 +25,7 @@ struct StatusRoute: Sendable {
 
     func add(to router: inout Router) {
         let deadline = Deadline(Self.timeout, cancelsWork: true, response: lastStatus)
-        router.on(.get, "/status", for: .read, within: deadline, respond: status)
+        router.on(.get, "/status", for: .status, within: deadline, respond: status)
     }
 
     /// What is known without waiting; its age keeps the verdict from being `well`.
@@ -42,6 +42,7 @@ struct StatusRoute: Sendable {
         async let gateways: GatewayFacts? = isLocal ? nil : own.selfCheck.traffic.surveyGateways()
         async let census: QueueReport? =
             isLocal ? nil : own.selfCheck.queues.watch.clusterQueues()
+        async let figures = own.selfCheck.traffic.siteFigures(isLocal: isLocal)
         var found = try await own.runSelfCheck()
         let first: SelfCheck.Result = found
         async let told: [FindingBody] = witnesses.explain(first.services, in: first.roster)
@@ -50,12 +51,16 @@ struct StatusRoute: Sendable {
         if found.queues == nil { found.queues = await usedQueues(beside: first.queues) }
         (found.told, found.troubles, found.reports) = await (told, troubles, reports)
         found.gateways = await gateways ?? found.gateways
-        return response(found)
+        found.unsuccessful = await figures.unsuccessful
+        return response(found, await figures.worst)
     }
 
-    private func response(_ found: SelfCheck.Result) -> Response {
+    private func response(_ found: SelfCheck.Result, _ traffic: StatusBody.Traffic? = nil)
+        -> Response
+    {
         var body = StatusBody(found, version: version, at: UnixTime.now.milliseconds)
         body.findings = own.dated(body.findings)
+        body.traffic = traffic
         return Response(json: body, capacity: 1_024)
     }
 

@@ -1,50 +1,73 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import TextForms
+import Wire
 
-/// A version of the byte format of jobs and calls; each member gets the newest that it can read.
+/// A version of the bytes of calls; each member gets the newest that it can read.
 package enum JobForm: Comparable, CaseIterable, Sendable {
-    /// That of 0.5.0, without checksums, attributes, histories and settings.
-    case first
-    /// That of 0.6.0; docs/internals/job-queue.md#bytes says what the third adds.
-    case second
+    /// That of 0.9.0. The journal's records are written in it too, without the mark.
     case third
+    /// Adds a queue's target for dead letters, and the ids of a purge.
+    case fourth
 
-    /// Begins a call or a reply; no number is written like this.
-    fileprivate var mark: [UInt8] {
-        switch self {
-        case .first: []
-        case .second: [0x80, 0]
-        case .third: [0x81, 0]
-        }
-    }
+    /// Begins a call or a reply.
+    fileprivate var mark: [UInt8] { self == .third ? [0x81, 0] : [0x82, 0] }
 }
 
 /// Writes the parts of jobs, for the disk and for calls (docs/internals/job-queue.md#bytes).
-struct JobWriter {
-    private(set) var bytes: [UInt8] = []
+struct JobWriter: ~Copyable {
+    /// An array would check for each byte whether it is shared.
+    private var buffer: UnsafeMutableRawBufferPointer
+    private var count: Int = 0
 
     let form: JobForm
 
     /// Begins a call or a reply, or without a form other bytes.
-    init(capacity: Int, form: JobForm = .first) {
-        self.form = form
-        bytes.reserveCapacity(capacity)
-        bytes += form.mark
+    init(capacity: Int, form: JobForm? = nil) {
+        self.form = form ?? .third
+        buffer = .allocate(byteCount: capacity, alignment: 1)
+        form?.mark.withUnsafeBytes { put($0) }
+    }
+
+    deinit { buffer.deallocate() }
+
+    var bytes: [UInt8] { Array(written) }
+    var checksum: UInt32 { Checksum.of(written) }
+    private var written: UnsafeRawBufferPointer { .init(rebasing: buffer[..<count]) }
+
+    @inline(__always)
+    private mutating func reserve(_ more: Int) { if more > buffer.count - count { grow(by: more) } }
+
+    private mutating func grow(by more: Int) {
+        let size: Int = max(count + more, 2 * buffer.count)
+        let larger = UnsafeMutableRawBufferPointer.allocate(byteCount: size, alignment: 1)
+        larger.copyMemory(from: written)
+        exchange(&buffer, with: larger).deallocate()
+    }
+
+    @inline(__always)
+    private mutating func put(_ bytes: UnsafeRawBufferPointer) {
+        reserve(bytes.count)
+        UnsafeMutableRawBufferPointer(rebasing: buffer[count...]).copyMemory(from: bytes)
+        count += bytes.count
     }
 
     /// Seven bits in each byte, the lowest first; the highest bit says that more follow.
     mutating func add(_ number: UInt64) {
-        var rest = number
+        reserve(10)
+        var (rest, end): (UInt64, Int) = (number, count)
         while rest >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
+            buffer[end] = UInt8(truncatingIfNeeded: rest) | 0x80
             rest >>= 7
+            end &+= 1
         }
-        bytes.append(UInt8(rest))
+        buffer[end] = UInt8(rest)
+        count = end &+ 1
     }
 
     mutating func add(_ count: Int) { add(UInt64(count)) }
-    mutating func add(_ flag: Bool) { bytes.append(flag ? 1 : 0) }
+    mutating func add(_ flag: Bool) { add(UInt64(flag ? 1 : 0)) }
     mutating func add(_ duration: Duration) { add(UInt64(max(0, duration.nanoseconds))) }
 
     /// The sign is the lowest bit.
@@ -53,19 +76,19 @@ struct JobWriter {
     }
 
     /// Four bytes, the highest first.
-    mutating func add(checksum: UInt32) { withUnsafeBytes(of: checksum.bigEndian) { bytes += $0 } }
+    mutating func add(checksum: UInt32) { withUnsafeBytes(of: checksum.bigEndian) { put($0) } }
 
-    mutating func add(_ id: Job.ID) { withUnsafeBytes(of: id.bigEndian) { bytes += $0 } }
+    mutating func add(_ id: Job.ID) { withUnsafeBytes(of: id.bigEndian) { put($0) } }
 
     mutating func add(_ text: String) {
         var text: String = text
         add(text.utf8.count)
-        text.withUTF8 { bytes.append(contentsOf: $0) }
+        text.withUTF8 { put(UnsafeRawBufferPointer($0)) }
     }
 
     mutating func add(payload: [UInt8]) {
         add(payload.count)
-        bytes += payload
+        payload.withUnsafeBytes { put($0) }
     }
 
     mutating func add<Value>(optional value: Value?, _ write: (inout Self, Value) -> Void) {
@@ -86,19 +109,19 @@ struct JobReader {
     /// Above every count and version, and so far below the end of `Int` that no sum can trap.
     private static let numberLimit: UInt64 = 1 << 48
 
-    private var rest: UnsafeRawBufferPointer
+    private var cursor: ByteCursor
     private var isValid: Bool = true
-    private(set) var form: JobForm = .first
+    private(set) var form: JobForm = .third
 
-    var isAtEnd: Bool { rest.isEmpty }
+    var isAtEnd: Bool { cursor.remaining == 0 }
 
     /// Returns the result of `read`; `nil` unless it has read all bytes, and all were right.
     static func whole<Value>(_ bytes: UnsafeRawBufferPointer, _ read: (inout Self) -> Value?)
         -> Value?
     {
-        var reader = JobReader(rest: bytes)
+        var reader = JobReader(cursor: ByteCursor(bytes))
         let value = read(&reader)
-        return reader.isValid && reader.rest.isEmpty ? value : nil
+        return reader.isValid && reader.isAtEnd ? value : nil
     }
 
     static func whole<Value>(_ bytes: [UInt8], _ read: (inout Self) -> Value?) -> Value? {
@@ -108,8 +131,11 @@ struct JobReader {
     /// The same for a call or a reply, which shows its form.
     static func message<Value>(_ bytes: [UInt8], _ read: (inout Self) -> Value?) -> Value? {
         whole(bytes) { reader in
-            reader.form = JobForm.allCases.last { reader.rest.starts(with: $0.mark) } ?? .first
-            _ = reader.take(reader.form.mark.count)
+            let mark = reader.take(2)
+            guard let form = JobForm.allCases.first(where: { mark.elementsEqual($0.mark) }) else {
+                return nil
+            }
+            reader.form = form
             return read(&reader)
         }
     }
@@ -117,21 +143,11 @@ struct JobReader {
     /// Marks the bytes as malformed, and returns its argument.
     mutating func fail<Value>(with value: Value) -> Value {
         isValid = false
-        rest = UnsafeRawBufferPointer(start: nil, count: 0)
+        _ = cursor.next(cursor.remaining)
         return value
     }
 
-    mutating func number() -> UInt64 {
-        var number: UInt64 = 0
-        for index in 0..<min(10, rest.count) {
-            let byte: UInt8 = rest[index]
-            number |= UInt64(byte & 0x7F) &<< (7 &* index)
-            guard byte < 0x80 else { continue }
-            _ = take(index + 1)
-            return number
-        }
-        return fail(with: 0)
-    }
+    mutating func number() -> UInt64 { cursor.nextVarint() ?? fail(with: 0) }
 
     mutating func count(atMost limit: Int = Int(numberLimit)) -> Int {
         let number = number()
@@ -148,18 +164,12 @@ struct JobReader {
     }
 
     private mutating func take(_ count: Int) -> UnsafeRawBufferPointer {
-        guard count <= rest.count else { return fail(with: .init(start: nil, count: 0)) }
-        let start: UnsafeRawPointer? = rest.baseAddress
-        rest = UnsafeRawBufferPointer(start: start?.advanced(by: count), count: rest.count - count)
-        return UnsafeRawBufferPointer(start: start, count: count)
+        cursor.next(count) ?? fail(with: .init(start: nil, count: 0))
     }
 
-    mutating func checksum() -> UInt32 { take(4).reduce(0) { $0 << 8 | UInt32($1) } }
+    mutating func checksum() -> UInt32 { cursor.nextBigEndian() ?? fail(with: 0) }
 
-    mutating func id() -> Job.ID {
-        let bytes = take(16)
-        return bytes.isEmpty ? 0 : Job.ID(bigEndian: bytes.loadUnaligned(as: Job.ID.self))
-    }
+    mutating func id() -> Job.ID { cursor.nextBigEndian() ?? fail(with: 0) }
 
     mutating func text(atMost limit: Int = 1_024) -> String {
         let bytes = take(count(atMost: limit)).assumingMemoryBound(to: UInt8.self)
@@ -173,7 +183,7 @@ struct JobReader {
     }
 
     mutating func list<Element>(atMost limit: Int, _ read: (inout Self) -> Element) -> [Element] {
-        let count = count(atMost: min(limit, rest.count))
+        let count = count(atMost: min(limit, cursor.remaining))
         return (0..<count).map { _ in read(&self) }
     }
 }

@@ -46,7 +46,7 @@ package struct JobSyncCall: Equatable, Sendable {
     package var peerState = PeerState()
     package var questions: [Question] = []
     var notices: [Notice] = []
-    package var form: JobForm = .third
+    package var form: JobForm = .fourth
 
     /// Leaves out further contents that exceed `room`; the caller sends them again.
     func entries(fitting room: Int?) -> [Entry] {
@@ -78,7 +78,7 @@ package struct JobSyncReply: Equatable, Sendable {
         /// This number of jobs is missing at the callee, which needs their payloads.
         case lacking(Int)
         /// The callee has this value, which supersedes the entry's.
-        case newer(Job)
+        indirect case newer(Job)
 
         var isLacking: Bool { if case .lacking = self { true } else { false } }
 
@@ -116,9 +116,9 @@ package struct JobSyncReply: Equatable, Sendable {
     /// One for each question.
     package var knowledge: [Knowledge] = []
     /// That of the call.
-    package var form: JobForm = .third
+    package var form: JobForm = .fourth
 
-    /// Joins equal answers, so that those of an earlier form cut no series.
+    /// Joins equal answers.
     mutating func add(_ answer: Answer) {
         switch (answers.last, answer) {
         case (.stored(let count), .stored(let more)):
@@ -167,22 +167,16 @@ extension JobSyncCall {
         var writer = JobWriter(capacity: 64 + size, form: form)
         writer.add(run)
         writer.add(optional: calleeRun) { $0.add($1) }
-        let written: [Entry] =
-            form >= .third
-            ? entries
-            : entries.flatMap { entry in (0..<entry.job.count).map { entry.part($0..<$0 + 1) } }
-        writer.add(list: written) { writer, entry in
+        writer.add(list: entries) { writer, entry in
             writer.add(entry.job)
             writer.add(optional: entry.contents) { for content in $1 { $0.add(content) } }
         }
         writer.add(runs: primaries)
-        guard form >= .second else { return writer.bytes }
         writer.add(peerState)
         writer.add(list: questions) { writer, question in
             writer.add(question.queue)
             writer.add(optional: question.key) { $0.add($1) }
         }
-        guard form >= .third else { return writer.bytes }
         writer.add(list: notices) { writer, notice in
             writer.add(notice.queue)
             writer.add(notice.settings)
@@ -209,12 +203,10 @@ extension JobSyncCall {
                 primaries: reader.runs(),
                 form: reader.form
             )
-            guard reader.form >= .second else { return call }
             call.peerState = reader.peerState()
             call.questions = reader.list(atMost: entryLimit) { reader in
                 Question(queue: reader.text(), key: reader.optional { $0.id() })
             }
-            guard reader.form >= .third else { return call }
             call.notices = reader.list(atMost: entryLimit) { reader in
                 Notice(
                     queue: reader.text(),
@@ -231,15 +223,11 @@ extension JobSyncReply {
     package var bytes: [UInt8] {
         var writer = JobWriter(capacity: 64 + answers.count, form: form)
         writer.add(run)
-        let written: [Answer] =
-            form >= .third
-            ? answers
-            : answers.flatMap { answer in (0..<answer.count).map { answer.part($0..<$0 + 1) } }
-        writer.add(list: written) { writer, answer in
+        writer.add(list: answers) { writer, answer in
             switch answer {
             case .stored(let count), .lacking(let count):
                 writer.add(answer.isLacking ? 1 : 0)
-                writer.add(jobs: count)
+                writer.add(count)
             case .newer(let job):
                 writer.add(2)
                 writer.add(job)
@@ -247,7 +235,6 @@ extension JobSyncReply {
         }
         writer.add(isFull)
         writer.add(runs: primaries)
-        guard form >= .second else { return writer.bytes }
         writer.add(peerState)
         writer.add(list: knowledge) { writer, known in
             writer.add(known.settings)
@@ -271,7 +258,6 @@ extension JobSyncReply {
             for answer in answers { reply.add(answer) }
             reply.isFull = reader.flag()
             reply.primaries = reader.runs()
-            guard reader.form >= .second else { return reply }
             reply.peerState = reader.peerState()
             reply.knowledge = reader.list(atMost: JobSyncCall.entryLimit) { reader in
                 Knowledge(

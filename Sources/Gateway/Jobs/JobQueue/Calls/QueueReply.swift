@@ -27,7 +27,7 @@ package enum QueueReply: Equatable, Sendable {
         package let content: JobContent?
         /// Its times count from `Instant.origin` as now.
         package var history = JobHistory()
-        /// `nil` from a member of 0.6.0 or earlier.
+        /// The member that decides about the letter.
         var primary: String?
 
         /// What the letter adds to a reply.
@@ -48,7 +48,8 @@ package enum QueueReply: Equatable, Sendable {
     case counts([QueueCount], limitBytes: Int)
     /// `next` is where the member's list goes on, if it may have more.
     case jobs([JobView], next: JobPosition?)
-    case purged(Int, next: JobPosition?)
+    /// `ids` are the jobs that were counted; only the fourth form has them.
+    case purged(Int, ids: [JobSeries] = [], next: JobPosition?)
     /// `copies` counts the disks that have a change, and is 0 without one.
     case settings(QueueSettings?, copies: Int)
     case cutoff(JobPurge.Cutoff)
@@ -99,9 +100,10 @@ package enum QueueReply: Equatable, Sendable {
             writer.add(8)
             writer.add(list: jobs) { $0.add($1) }
             writer.add(optional: next) { $0.add($1) }
-        case .purged(let count, let next):
+        case .purged(let count, let ids, let next):
             writer.add(9)
             writer.add(count)
+            if form >= .fourth { writer.add(list: ids) { $0.add($1) } }
             writer.add(optional: next) { $0.add($1) }
         case .settings(let settings, let copies):
             writer.add(10)
@@ -129,10 +131,14 @@ extension JobWriter {
         add(job.attempt)
         add(job.attemptLimit)
         add(job.content)
-        guard form >= .second else { return }
         add(optional: job.age) { $0.add($1) }
         add(optional: job.duration) { $0.add($1) }
-        if form >= .third { add(job.demand) }
+        add(job.demand)
+    }
+
+    fileprivate mutating func add(_ ids: JobSeries) {
+        add(ids.start)
+        add(ids.count)
     }
 
     fileprivate mutating func add(_ view: JobView) {
@@ -157,10 +163,9 @@ extension JobWriter {
         add(letter.attempt)
         add(letter.isExpired)
         add(letter.age)
-        guard form >= .second else { return add(payload: letter.content?.payload ?? []) }
         add(optional: letter.content) { $0.add($1) }
         add(letter.history)
-        if form >= .third { add(optional: letter.primary) { $0.add($1) } }
+        add(optional: letter.primary) { $0.add($1) }
     }
 
     fileprivate mutating func add(_ count: QueueCount) {
@@ -168,14 +173,12 @@ extension JobWriter {
         add(jobsIn: count)
         add(count.workers)
         add(optional: count.oldest) { $0.add($1) }
-        guard form >= .second else { return }
         add(count.damaged)
         add(optional: count.error) { $0.add($1) }
         add(count.settings)
-        guard form >= .third else { return }
-        // A part without jobs names an overruled member; 0.7.0 reads only the first of each name.
+        // A part without jobs names an overruled member.
         var marks = count.overruled.sorted().map { (key: $0, value: QueueCount(queue: "")) }
-        // Earlier releases pass over a part that has bytes, and no member's name.
+        // The latest move is a part that has bytes, and no member's name.
         if let move = count.move {
             let part =
                 QueueCount(queue: "", waiting: move.milliseconds, running: move.members, bytes: 1)
@@ -211,7 +214,7 @@ extension JobReader {
         case 6: .dead(list(atMost: limit) { $0.deadLetter() })
         case 7: .counts(list(atMost: 100_000) { $0.queueCount() }, limitBytes: count())
         case 8: .jobs(list(atMost: limit) { $0.view() }, next: optional { $0.position() })
-        case 9: .purged(count(), next: optional { $0.position() })
+        case 9: .purged(count(), ids: purgedIDs(), next: optional { $0.position() })
         case 10: .settings(optional { $0.settings() }, copies: count(atMost: 2))
         case 11: .cutoff(cutoff())
         case 12: .superseded(by: UInt64(count()))
@@ -226,10 +229,19 @@ extension JobReader {
             attempt: count(),
             attemptLimit: count(),
             content: content(),
-            age: form == .first ? nil : optional { $0.duration() },
-            duration: form == .first ? nil : optional { $0.duration() },
-            demand: form >= .third ? count(atMost: JobDemand.limit) : 0
+            age: optional { $0.duration() },
+            duration: optional { $0.duration() },
+            demand: count(atMost: JobDemand.limit)
         )
+    }
+
+    private mutating func purgedIDs() -> [JobSeries] {
+        guard form >= .fourth else { return [] }
+        return list(atMost: QueueRequest.jobLimit) { reader in
+            let start: Job.ID = reader.id()
+            let room: Int = min(JobSeries.limit, 1 << 16 - start.line)
+            return JobSeries(start, count: reader.amount(atMost: room))
+        }
     }
 
     private mutating func view() -> JobView {
@@ -251,9 +263,9 @@ extension JobReader {
             attempt: count(),
             isExpired: flag(),
             age: duration(),
-            content: form == .first ? content() : optional { $0.content() },
-            history: form == .first ? JobHistory() : history().history,
-            primary: form >= .third ? optional { $0.text() } : nil
+            content: optional { $0.content() },
+            history: history().history,
+            primary: optional { $0.text() }
         )
     }
 
@@ -261,11 +273,9 @@ extension JobReader {
         var counted: QueueCount = jobs(of: text())
         counted.workers = count()
         counted.oldest = optional { $0.duration() }
-        guard form >= .second else { return counted }
         counted.damaged = count()
         counted.error = optional { $0.text(atMost: FailureReport.errorLimit) }
         counted.settings = storedSettings()
-        guard form >= .third else { return counted }
         let parts: [(String, QueueCount)] = list(atMost: 1_024) { ($0.text(), $0.jobs(of: "")) }
         counted.standIns = Dictionary(parts.filter { $1.bytes > 0 }) { first, _ in first }
         counted.move = counted.standIns.removeValue(forKey: "")

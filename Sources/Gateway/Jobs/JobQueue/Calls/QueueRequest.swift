@@ -30,9 +30,9 @@ package struct QueueRequest: Equatable, Sendable {
 
     /// An extension without a duration lasts as long as the queue's settings say.
     package enum Action: Equatable, Sendable {
-        /// In the third form, the jobs may have several keys; see `QueueReply.separate`.
+        /// The jobs may have several keys; see `QueueReply.separate`.
         case add([NewJob], minCopies: Int)
-        /// Ends when any demand gets a job; the earlier forms carry only the first.
+        /// Ends when any demand gets a job.
         case lease([JobDemand])
         case acknowledge([LeaseToken])
         case extend([LeaseToken], by: Duration?, worker: String)
@@ -43,7 +43,7 @@ package struct QueueRequest: Equatable, Sendable {
         case endDead([Job.ID], isDiscarded: Bool)
         /// Counts the queue; all queues if its name is empty.
         case count
-        /// Asks whether the member can do its work; the first form counts instead.
+        /// Asks whether the member can do its work.
         case probe(wasSilent: Bool)
         case list(JobView.State, after: JobPosition?, limit: Int)
         case show(Job.ID)
@@ -57,7 +57,7 @@ package struct QueueRequest: Equatable, Sendable {
         case purge(JobPurge)
         /// Reads the queue's settings, or changes them.
         case settings(SettingsChange?)
-        /// Announces settings that a holder has stored; the earlier forms count instead.
+        /// Announces settings that a holder has stored.
         case learn(StoredSettings)
         /// Names workers that wait at the node beside those of its lease, so that they are counted.
         case attend([String])
@@ -100,26 +100,10 @@ package struct QueueRequest: Equatable, Sendable {
     /// The reply has this form too.
     package var form: JobForm
 
-    package init(_ action: Action, in queue: String, form: JobForm = .third) {
+    package init(_ action: Action, in queue: String, form: JobForm = .fourth) {
         self.queue = queue
         self.action = action
         self.form = form
-    }
-
-    /// The earliest form in which a member does what is asked; the first drops an error's text.
-    package var leastForm: JobForm {
-        switch action {
-        case .add(let jobs, _) where jobs.keys.count > 1: .third
-        case .add(let jobs, _):
-            jobs.contains { !$0.content.encodedAttributes.isEmpty } ? .second : .first
-        case .release(_, _, let report): report.isFinal ? .second : .first
-        case .settings(let change): change?.values?.maxWait == nil ? .second : .third
-        case .list, .show, .cancel, .run, .cutoff, .purge, .confirm: .second
-        case .free: .third
-        case .lease, .acknowledge, .extend, .giveBack, .listDead, .endDead, .count, .probe, .learn,
-            .attend:
-            .first
-        }
     }
 
     /// Whether `Holder.read` answers the request.
@@ -191,22 +175,21 @@ extension JobWriter {
             add(minCopies)
         case .lease(let demands):
             add(1)
-            if form >= .third { add(demands.count) }
-            for demand in demands.prefix(form >= .third ? demands.count : 1) {
+            add(demands.count)
+            for demand in demands {
                 add(demand.limit)
-                add(lease: demand.duration)
+                add(optional: demand.duration) { $0.add($1) }
                 add(demand.wait)
                 add(demand.worker)
             }
         case .acknowledge(let tokens): add(2, tokens)
         case .extend(let tokens, let duration, let worker):
             add(3, tokens)
-            add(lease: duration)
+            add(optional: duration) { $0.add($1) }
             add(worker)
         case .release(let tokens, let delay, let report):
             add(4, tokens)
             add(optional: delay) { $0.add($1) }
-            guard form >= .second else { return }
             add(report.error)
             add(report.isFinal)
         case .listDead(let after, let limit, let hasPayloads):
@@ -219,7 +202,6 @@ extension JobWriter {
             add(isDiscarded)
         case .count: add(7)
         case .giveBack(let tokens): add(8, tokens)
-        case .probe where form == .first: add(7)
         case .probe(let wasSilent):
             add(9)
             add(wasSilent)
@@ -248,12 +230,9 @@ extension JobWriter {
             add(16)
             add(age)
         case .free(let ids): add(17, ids)
-        case .learn where form < .third: add(7)
         case .learn(let settings):
             add(18)
             add(settings)
-        case .attend(let workers) where form < .third:
-            add(.extend([], by: .zero, worker: workers.first ?? ""))
         case .attend(let workers):
             add(19)
             add(list: workers) { $0.add($1) }
@@ -271,11 +250,6 @@ extension JobWriter {
         add(list: ids) { $0.add($1) }
     }
 
-    private mutating func add(lease: Duration?) {
-        guard form >= .second else { return add(lease ?? QueueOption.lease.standard) }
-        add(optional: lease) { $0.add($1) }
-    }
-
     private mutating func add(_ purge: JobPurge) {
         add(14)
         add(list: JobView.State.allCases.filter(purge.states.contains)) { $0.add($1) }
@@ -287,7 +261,7 @@ extension JobWriter {
     private mutating func add(_ change: SettingsChange) {
         add(optional: change.values) { $0.add($1) }
         add(change.revision)
-        for field in SettingsChange.Field.all(in: form) { add(change.fields.contains(field)) }
+        for field in SettingsChange.fields(in: form) { add(change.fields.contains(field)) }
     }
 
     mutating func add(_ state: JobView.State) { add(state.rawValue) }
@@ -301,7 +275,7 @@ extension JobWriter {
 extension JobReader {
     fileprivate mutating func action() -> QueueRequest.Action? {
         let limit = QueueRequest.jobLimit
-        return switch count(atMost: form == .first ? 8 : form == .second ? 16 : 19) {
+        return switch count(atMost: 19) {
         case 0:
             .add(
                 list(atMost: QueueRequest.addLimit) { $0.newJob() },
@@ -350,13 +324,10 @@ extension JobReader {
 
     private mutating func ids() -> [Job.ID] { list(atMost: QueueRequest.jobLimit) { $0.id() } }
 
-    private mutating func lease() -> Duration? {
-        form == .first ? duration() : optional { $0.duration() }
-    }
+    private mutating func lease() -> Duration? { optional { $0.duration() } }
 
     private mutating func report() -> FailureReport {
-        guard form >= .second else { return FailureReport() }
-        return FailureReport(error: text(atMost: FailureReport.errorLimit), isFinal: flag())
+        FailureReport(error: text(atMost: FailureReport.errorLimit), isFinal: flag())
     }
 
     private mutating func purge() -> JobPurge {
@@ -368,7 +339,7 @@ extension JobReader {
 
     private mutating func change() -> SettingsChange {
         var change = SettingsChange(optional { $0.settings() }, revision: UInt64(count()))
-        change.fields = Set(SettingsChange.Field.all(in: form).filter { _ in flag() })
+        change.fields = Set(SettingsChange.fields(in: form).filter { _ in flag() })
         return change
     }
 

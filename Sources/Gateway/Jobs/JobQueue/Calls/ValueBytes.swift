@@ -14,12 +14,8 @@ extension JobWriter {
 
     mutating func add(_ job: NewJob) {
         add(job.id)
-        if form == .first {
-            add(job.options(over: nil))
-        } else {
-            add(allOf: job.choices)
-            add(optional: job.fallback) { $0.add(allOf: $1) }
-        }
+        add(allOf: job.choices)
+        add(optional: job.fallback) { $0.add(allOf: $1) }
         add(job.content)
     }
 
@@ -33,14 +29,13 @@ extension JobWriter {
     mutating func add(_ settings: QueueSettings) {
         add(allOf: settings.defaults)
         add(optional: settings.lease) { $0.add($1) }
-        // No call of the first form has settings, but the journal's record has all of them.
-        let maxWait: Duration? = form == .second ? nil : settings.maxWait
         // The second and the third bit say which waits follow.
         add(
             (settings.isPaused ? 1 : 0) + (settings.sqsWait == nil ? 0 : 2)
-                + (maxWait == nil ? 0 : 4)
+                + (settings.maxWait == nil ? 0 : 4)
         )
-        for case let wait? in [settings.sqsWait, maxWait] { add(wait) }
+        for case let wait? in [settings.sqsWait, settings.maxWait] { add(wait) }
+        if form >= .fourth { add(optional: settings.deadLetterQueue) { $0.add($1) } }
     }
 
     mutating func add(_ settings: StoredSettings?) {
@@ -52,7 +47,6 @@ extension JobWriter {
 
     mutating func add(_ content: JobContent) {
         add(payload: content.payload)
-        guard form >= .second else { return }
         add(payload: content.encodedAttributes)
         add(checksum: content.checksum)
     }
@@ -67,7 +61,6 @@ extension JobWriter {
             writer.add(optional: failure.worker) { $0.add($1) }
             writer.add(failure.error)
         }
-        guard form != .second else { return add(history.isGivenUp) }
         // The third bit says that the place follows.
         add(
             (history.isGivenUp ? 1 : 0) + (history.isCancelled ? 2 : 0)
@@ -77,24 +70,17 @@ extension JobWriter {
     }
 
     mutating func add(_ job: Job) {
-        // A member of 0.5.0 would give the record of settings to a worker.
-        add(firstPartOf: job, as: form == .first && job.settings != nil ? .done : job.phase)
-        if form >= .second { add(secondPartOf: job) }
-        add(jobs: job.count)
+        add(firstPartOf: job)
+        add(secondPartOf: job)
+        add(job.count)
     }
 
-    /// The earlier forms have no series.
-    mutating func add(jobs count: Int) {
-        precondition(form >= .third || count == 1, "a series for a member that knows none")
-        if form >= .third { add(count) }
-    }
-
-    fileprivate mutating func add(firstPartOf job: Job, as phase: Job.Phase) {
+    fileprivate mutating func add(firstPartOf job: Job) {
         add(job.id)
         add(job.queue)
         add(job.options)
         add(job.primary)
-        add(phase.rawValue)
+        add(job.phase.rawValue)
         switch job.state {
         case .waiting(let time), .running(let time, _), .dead(let time): add(time)
         case .done: add(Instant.origin)
@@ -109,7 +95,13 @@ extension JobWriter {
 
     fileprivate mutating func add(secondPartOf job: Job) {
         let place: Instant? = if case .running(_, let place) = job.state { place } else { nil }
-        add(job.history, place: place)
+        var history: JobHistory = job.history
+        // A record of settings has no worker. With the name in that place, 0.9.0 still reads the
+        // journal, and hands the name on with the record.
+        if form < .fourth, let target = job.settings?.values?.deadLetterQueue {
+            history.worker = target
+        }
+        add(history, place: place)
         add(job.settings)
     }
 
@@ -138,8 +130,8 @@ extension JobReader {
 
     mutating func newJob() -> NewJob {
         let id: Job.ID = id()
-        let choices: JobChoices = form == .first ? JobChoices(options()) : allChoices()
-        let fallback: JobChoices? = form == .first ? nil : optional { $0.allChoices() }
+        let choices: JobChoices = allChoices()
+        let fallback: JobChoices? = optional { $0.allChoices() }
         var job = NewJob(id: id, choices, content())
         job.fallback = fallback
         return job
@@ -158,10 +150,11 @@ extension JobReader {
         var settings = QueueSettings()
         settings.defaults = allChoices()
         settings.lease = optional { $0.duration() }
-        let bits: Int = count(atMost: form == .second ? 3 : 7)
+        let bits: Int = count(atMost: 7)
         settings.isPaused = bits & 1 != 0
         settings.sqsWait = bits & 2 != 0 ? duration() : nil
         settings.maxWait = bits & 4 != 0 ? duration() : nil
+        if form >= .fourth { settings.deadLetterQueue = optional { $0.text() } }
         return settings
     }
 
@@ -174,7 +167,6 @@ extension JobReader {
 
     /// A content that fails its check makes the bytes malformed.
     mutating func content() -> JobContent {
-        guard form >= .second else { return JobContent(payload()) }
         let content = JobContent(payload(), encodedAttributes: payload(), checksum: checksum())
         return content.isIntact ? content : fail(with: content)
     }
@@ -193,13 +185,20 @@ extension JobReader {
                 )
             }
         )
-        let bits: Int = count(atMost: form == .second ? 1 : 7)
+        let bits: Int = count(atMost: 7)
         history.isGivenUp = bits & 1 != 0
         history.isCancelled = bits & 2 != 0
         return (history, bits & 4 != 0 ? time() : nil)
     }
 
     mutating func job() -> Job {
+        var job = firstPartOfJob()
+        readSecondPart(of: &job)
+        readCount(of: &job)
+        return job
+    }
+
+    fileprivate mutating func firstPartOfJob() -> Job {
         var job = Job(id(), in: text(), options(), by: text(), replicas: [], at: .origin)
         job.state =
             switch (phase(), time()) {
@@ -214,14 +213,11 @@ extension JobReader {
         job.term = UInt64(count())
         job.version = UInt64(count())
         job.replicas = list(atMost: 1_024) { $0.text() }
-        if form >= .second { readSecondPart(of: &job) }
-        if form >= .third { readCount(of: &job) }
         return job
     }
 
-    /// A number above 0 that the earlier forms lack, where it is 1.
+    /// A number above 0.
     mutating func amount(atMost limit: Int) -> Int {
-        guard form >= .third else { return 1 }
         let count: Int = count(atMost: limit)
         return count > 0 ? count : fail(with: 1)
     }
@@ -229,8 +225,7 @@ extension JobReader {
     /// A series stays within its request, and settings form none.
     fileprivate mutating func readCount(of job: inout Job) {
         let room: Int = job.settings == nil ? min(JobSeries.limit, 1 << 16 - job.id.line) : 1
-        let count: Int = count(atMost: room)
-        job.count = count > 0 ? count : fail(with: 1)
+        job.count = amount(atMost: room)
     }
 
     fileprivate mutating func readSecondPart(of job: inout Job) {
@@ -238,6 +233,9 @@ extension JobReader {
         job.history = history
         if case .running(let end, _) = job.state { job.state = .running(until: end, place: place) }
         job.settings = storedSettings()
+        guard form < .fourth, let stored = job.settings, var values = stored.values else { return }
+        values.deadLetterQueue = job.history.worker.take()
+        job.settings = StoredSettings(values, revision: stored.revision)
     }
 
     private mutating func phase() -> Job.Phase { Job.Phase(rawValue: count()) ?? fail(with: .done) }
@@ -252,7 +250,7 @@ extension JobRecord {
     package var bytes: [UInt8] {
         let job: Job = job
         var writer = JobWriter(capacity: 192)
-        writer.add(firstPartOf: job, as: job.phase)
+        writer.add(firstPartOf: job)
         writer.add(optional: endedAt) { $0.add($1) }
         writer.add(list: copies) { writer, copy in
             writer.add(copy.member)
@@ -264,14 +262,14 @@ extension JobRecord {
         // A damaged job stands alone.
         writer.add((isDamaged ? 1 : 0) + (job.count > 1 ? 2 : 0))
         if job.count > 1 { writer.add(job.count) }
-        writer.add(checksum: writer.bytes.withUnsafeBytes(Checksum.of))
+        writer.add(checksum: writer.checksum)
         return writer.bytes
     }
 
     /// `nil` also after a flipped bit, which could finish the job at every replica.
     package static func read(_ bytes: UnsafeRawBufferPointer) -> JobRecord? {
         JobReader.whole(bytes) { reader in
-            var record = JobRecord(reader.job())
+            var record = JobRecord(reader.firstPartOfJob())
             record.endedAt = reader.optional { $0.time() }
             record.copies = reader.list(atMost: .max) { reader in
                 Copy(

@@ -36,8 +36,6 @@ package struct HolderAnswer: Equatable, Sendable {
 package enum QueueFailure: Error, Equatable, Sendable {
     case membersNotKnown
     case noHolder
-    /// This member has an earlier release, which cannot read the request.
-    case outdated(String)
     case refused(QueueReply.Refusal, limit: Int, by: String)
     /// No holder has answered. It `isSafe` if a repetition cannot add jobs twice.
     case unavailable([String], isSafe: Bool = true)

@@ -37,8 +37,6 @@ struct HolderAttempt: Sendable {
         self.request.form = members.form(of: member)
         self.hasAlternative = hasAlternative
     }
-
-    var isReadable: Bool { request.form == .third || request.form >= request.leastForm }
 }
 
 /// What the node knows at one step of a search.
@@ -92,7 +90,7 @@ struct HolderSearch: Sendable {
             asked = member
             let attempt =
                 HolderAttempt(request, to: member, in: members, hasAlternative: !untried.isEmpty)
-            return attempt.isReadable ? .call(attempt) : refuse(.outdated(member), view)
+            return .call(attempt)
         }
         if let fullDisk {
             return .end(mayBeDone ? .failure(unavailable(view)) : .success(fullDisk))

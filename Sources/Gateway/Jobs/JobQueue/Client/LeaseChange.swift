@@ -74,7 +74,7 @@ struct LeaseChange: Sendable {
         asked = referred.removeValue(forKey: member) ?? []
         let attempt =
             HolderAttempt(request(for: asked), to: member, in: members, hasAlternative: true)
-        return attempt.isReadable ? .call(attempt) : .end(.failure(.outdated(member)))
+        return .call(attempt)
     }
 }
 

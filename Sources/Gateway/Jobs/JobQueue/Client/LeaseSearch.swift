@@ -22,8 +22,6 @@ struct LeaseSearch: Sendable {
         var start: Instant = .origin
         /// `nil` if the member must not keep the call waiting.
         var wait: Duration?
-        /// The demands that were left out at the front.
-        var skipped: Int = 0
     }
 
     /// The longest wait of one call.
@@ -59,9 +57,8 @@ struct LeaseSearch: Sendable {
         beside calls: borrowing OpenCalls,
         in view: SearchView
     ) -> Step {
-        if case .leased(var jobs) = last, !jobs.isEmpty {
+        if case .leased(let jobs) = last, !jobs.isEmpty {
             if stage != .holders { stranded.note(source: call.member, of: queue) }
-            if call.skipped > 0 { for index in jobs.indices { jobs[index].demand += call.skipped } }
             return .end(.success(jobs))
         }
         guard !isCancelled else { return .end(.success([])) }
@@ -137,7 +134,6 @@ struct LeaseSearch: Sendable {
         )
     }
 
-    /// Leaves out the first demands if their wait is over, since an earlier release gets only one.
     private mutating func ask(
         _ member: String,
         of members: QueueMembers,
@@ -146,12 +142,11 @@ struct LeaseSearch: Sendable {
         _ now: Instant
     ) -> Step {
         let passed: Duration = min(now, end) - start
-        let skipped: Int = demands.firstIndex { $0.wait >= passed } ?? 0
-        var open = Array(demands[skipped...])
+        var open = demands
         for index in open.indices {
             open[index].wait = min(wait ?? .zero, max(.zero, open[index].wait - passed))
         }
-        call = Call(member: member, start: now, wait: wait, skipped: skipped)
+        call = Call(member: member, start: now, wait: wait)
         let request = QueueRequest(.lease(open), in: queue)
         return .call(
             HolderAttempt(request, to: member, in: members, hasAlternative: hasAlternative)

@@ -130,7 +130,7 @@ struct OpenCalls: Sendable {
     /// Ends a lease early, and still reads its reply, since jobs may be on their way in it.
     ///
     /// An abandoned call would drop them: they would run for their whole lease without a worker,
-    /// and lose an attempt. That is left for a holder that is silent, or is older than 0.8.0.
+    /// and lose an attempt. That is left for a holder that is silent.
     mutating func endWait(of number: HolderCall.Number, in queue: String, at now: Instant) {
         guard let call = open[number], call.waits else { return }
         guard call.isWatched else { return abandon(number) }
@@ -175,7 +175,7 @@ struct OpenCalls: Sendable {
             let probe = QueueRequest(
                 .probe(wasSilent: silent.contains(member)),
                 in: "probe",
-                form: members?.form(of: member) ?? .second
+                form: members?.form(of: member) ?? .third
             )
             let call = Call(member: member, purpose: .probe, start: now)
             begin(call, .request(probe), within: QueueBudget.step)

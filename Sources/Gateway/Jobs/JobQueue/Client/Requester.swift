@@ -239,13 +239,7 @@ package struct Requester: Sendable {
     ) {
         guard let parts else { return }
         let add = SharedAdd(parts, of: kind, on: node)
-        let request: QueueRequest = add.request
-        if add.parts.count == 1 || node.members?.earlier(than: request.leastForm).isEmpty == true {
-            start(.add(HolderSearch(request, at: now), add))
-        } else {
-            let answer = HolderAnswer(.separate, of: node.name)
-            finish(add, with: .success(answer), mayBeDone: false, on: node, at: now)
-        }
+        start(.add(HolderSearch(add.request, at: now), add))
     }
 
     private mutating func finish(

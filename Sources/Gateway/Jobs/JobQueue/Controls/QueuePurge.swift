@@ -7,6 +7,9 @@ package import Determinism
 /// Each member first translates that moment to its own clock. In the first pass it deletes and
 /// counts the jobs that it answers for, and in the second also its copies. A job that has moved
 /// meanwhile may have dodged a pass, so they go on until one finds nothing.
+///
+/// Two members may answer for one job: a primary that is back after a freeze, and a replica that
+/// still takes it for gone. So the members name the jobs, and each id counts once.
 package struct QueuePurge: QueueControl {
     /// How long one request works.
     package static let workTime: Duration = .seconds(10)
@@ -26,6 +29,8 @@ package struct QueuePurge: QueueControl {
     private var slow: Set<String> = []
     /// The next step at each member that has not finished this pass.
     private var steps: [String: JobPurge] = [:]
+    /// The jobs in `deleted`: a bit for each of 64 neighbours, since there may be millions.
+    private var counted: [Job.ID: UInt64] = [:]
     private var passes: Int = 0
     private var needsPass: Bool = true
 
@@ -55,8 +60,10 @@ package struct QueuePurge: QueueControl {
             switch reply {
             case .cutoff(let cutoff):
                 note(cutoff, of: member, after: answers.times[member] ?? .zero)
-            case .purged(let count, let next):
-                deleted += count
+            case .purged(let count, let ids, let next):
+                // A member of 0.9.0 or earlier names no jobs.
+                if ids.isEmpty { deleted += count }
+                for id in ids.flatMap(\.ids) { note(deleted: id) }
                 needsPass = needsPass || count > 0
                 if next == nil { steps[member] = nil } else { steps[member]?.after = next }
             default: steps[member] = nil
@@ -66,6 +73,14 @@ package struct QueuePurge: QueueControl {
             cutoffs[member] = nil
             steps[member] = nil
         }
+    }
+
+    private mutating func note(deleted id: Job.ID) {
+        let place = id.line % UInt64.bitWidth
+        let first = id - Job.ID(place) * JobSeries.step
+        let bits = counted[first] ?? 0
+        if bits & 1 << place == 0 { deleted += 1 }
+        counted[first] = bits | 1 << place
     }
 
     private mutating func note(_ told: JobPurge.Cutoff, of member: String, after time: Duration) {

@@ -152,7 +152,7 @@ struct Inquiries: Sendable {
         let found: [String] = groups.flatMap {
             QueueMembers.owners($0.count, of: queue, among: $0.names)
         }
-        .filter { $0 != replica.name && members.form(of: $0) >= .second }
+        .filter { $0 != replica.name }
         if sources.count >= Self.limit { sources = [:] }
         sources[queue] = found
         return found
@@ -184,7 +184,6 @@ struct Inquiries: Sendable {
 
     mutating func hear(view: UInt64, from member: String) { views[member] = view }
 
-    /// A member of 0.5.0 gives no answers, and knows nothing.
     mutating func hear(_ answers: [Knowledge], to questions: [Question], from member: String) {
         for (index, question) in questions.enumerated() {
             guard var inquiry = open[question] else { continue }

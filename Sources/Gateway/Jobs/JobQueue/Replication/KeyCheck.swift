@@ -8,7 +8,7 @@ import Determinism
 /// *end* of what it has confirmed. So for each earlier run, the member is asked whether it has
 /// started with the last keys of that run. If not, it gets all keys of that run again.
 ///
-/// Such a question has no queue. Members up to 0.8.0 deny it, and so get all keys.
+/// Such a question has no queue.
 struct KeyCheck: Sendable {
     typealias Question = JobSyncCall.Question
 

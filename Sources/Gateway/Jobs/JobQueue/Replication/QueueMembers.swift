@@ -22,7 +22,7 @@ package struct QueueMember: Equatable, Sendable {
     /// Whether the member has announced its end; it then refuses copies, but still makes calls.
     package var isEnding: Bool = false
 
-    package init(_ holderState: HolderState, run: UInt64, form: JobForm = .third) {
+    package init(_ holderState: HolderState, run: UInt64, form: JobForm = .fourth) {
         self.form = form
         self.holderState = holderState
         self.run = run
@@ -112,16 +112,11 @@ package struct QueueMembers: Sendable {
         return holders.count == 2 && !holders.contains(where: answers)
     }
 
-    package func form(of name: String) -> JobForm { members[name]?.form ?? .second }
+    package func form(of name: String) -> JobForm { members[name]?.form ?? .third }
 
-    /// The members with an earlier form that live or are expected back, sorted.
-    package func earlier(than form: JobForm) -> [String] {
-        members.filter { $1.form < form && !$1.isRetired }.keys.sorted()
-    }
-
-    /// The members that must keep the record of a queue's settings.
-    func settingsHolders(of queue: String) -> [String] {
-        Self.owners(2, of: queue, among: holding.filter { form(of: $0) >= .second })
+    /// The members of 0.9.0 that live or are expected back, sorted.
+    package var outdated: [String] {
+        members.filter { $1.form == .third && !$1.isRetired }.keys.sorted()
     }
 
     package static func owners(_ count: Int, of queue: String, among names: [String]) -> [String] {

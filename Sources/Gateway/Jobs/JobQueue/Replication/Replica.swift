@@ -244,8 +244,7 @@ struct Replica: Sendable {
         if record.needsRepair { giveUpIfLost(&record, at: now) }
         let replicas = record.job.replicas
         let queue = record.job.queue
-        let holders =
-            record.job.settings == nil ? members.rank(queue) : members.settingsHolders(of: queue)
+        let holders = members.rank(queue)
         let isInPlace =
             record.job.primary == holders.first && replicas.count == holders.count
             && holders.allSatisfy(replicas.contains) && replicas.contains(name)
@@ -368,8 +367,7 @@ struct Replica: Sendable {
             members.isAway($0.member)
                 || (isAwaited || isMissing($0, at: now)) && !members.takesJobs($0.member)
         }
-        guard isStuck, let partner = members.partner(of: name, in: record.job.queue),
-            record.job.settings == nil || members.form(of: partner) >= .second
+        guard isStuck, let partner = members.partner(of: name, in: record.job.queue)
         else { return [] }
         return [partner]
     }

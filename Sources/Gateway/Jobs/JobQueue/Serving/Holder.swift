@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Determinism
+import GatewayAPI
 
 /// All that a member with a disk decides about queues, without clock, chance or disk of its own.
 ///
@@ -95,6 +96,7 @@ package struct Holder: Sendable {
     }
 
     package var members: QueueMembers { _read { yield replication.members } }
+    package var requests: JobRequests { replication.requests }
     /// Whether no client waits.
     package var isIdle: Bool { workers.isEmpty && deferred.isEmpty }
     private var name: String { replication.name }
@@ -378,8 +380,7 @@ package struct Holder: Sendable {
             : [request.queue]
         var counts: [QueueCount] = []
         for queue in all.sorted() {
-            let standsIn: Bool = request.form >= .third
-            var count = try requests.count(queue, standsIn: standsIn, in: &table, at: now)
+            var count = try requests.count(queue, in: &table, at: now)
             count.workers = workers.count(of: queue, running: count.running, at: now)
             if request.queue.isEmpty {
                 count.overdue =

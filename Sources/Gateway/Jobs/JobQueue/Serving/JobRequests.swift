@@ -24,9 +24,9 @@ package struct JobRequests: Sendable {
         /// See `JobOptions.attemptLimit`.
         package let attemptLimit: Int
         package let content: JobContent
-        /// The time since the job was added; `nil` if a member of 0.5.0 has stored or leased it.
+        /// The time since the job was added; `nil` for one that was stored in format 6.
         package var age: Duration?
-        /// How long the lease lasts; a member of 0.5.0 does not say.
+        /// How long the lease lasts.
         package var duration: Duration?
         /// The place in the request of the demand that has got the job.
         package var demand: Int = 0
@@ -82,7 +82,7 @@ package struct JobRequests: Sendable {
         let kept: [String] = former?.endedAt == nil ? former?.job.replicas ?? [] : []
         let partner: String? = replica.members.partner(of: replica.name, in: queue)
         let replicas = Set(
-            kept + replica.members.settingsHolders(of: queue) + [
+            kept + replica.members.holders(of: queue) + [
                 partner ?? replica.name, replica.name,
             ]
         )

@@ -238,7 +238,7 @@ extension JobRequests {
             purge.includesCopies
             ? table.tally.primaries(in: queue) : served(table.tally, in: queue, at: now)
         let page = try table.scheduled(in: queue, of: primaries, range, limit: limit)
-        var count = 0
+        var counted: [JobSeries] = []
         for record in page
         where purge.states.contains(record.job.shownState(at: now))
             && record.job.history.added.map({ $0 <= purge.cutoff.time }) ?? true
@@ -246,10 +246,11 @@ extension JobRequests {
             let isCounted = answers(for: record, at: now)
             guard isCounted || purge.includesCopies else { continue }
             try cancel(record, in: &table, at: now)
-            count += isCounted ? record.job.count : 0
+            if isCounted { counted.append(record.ids) }
         }
         return .purged(
-            count,
+            counted.reduce(0) { $0 + $1.count },
+            ids: counted,
             next: page.jobCount < limit ? nil : page.last?.lastPosition
         )
     }

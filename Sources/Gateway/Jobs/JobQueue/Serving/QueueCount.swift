@@ -118,14 +118,7 @@ extension JobRequests {
     ///
     /// If a job's primary is gone, the reachable replica with the first name counts the job. So it
     /// does until a primary that has returned knows which jobs were taken over.
-    ///
-    /// - `standsIn`: false if the reply cannot tell such jobs from the member's own.
-    func count<Table: JobTable>(
-        _ queue: String,
-        standsIn: Bool,
-        in table: inout Table,
-        at now: Instant
-    )
+    func count<Table: JobTable>(_ queue: String, in table: inout Table, at now: Instant)
         throws(Table.Failure) -> QueueCount
     {
         var count = QueueCount(queue: queue)
@@ -142,7 +135,7 @@ extension JobRequests {
         }
         let served: [String] = served(table.tally, in: queue, at: now)
         for primary in table.tally.primaries(in: queue)
-        where served.contains(primary) || standsIn && count.overruled.contains(primary) {
+        where served.contains(primary) || count.overruled.contains(primary) {
             let groups = all.filter { group in
                 group.primary == primary
                     && (primary == replica.name
@@ -191,7 +184,7 @@ extension JobRequests {
         }
         let members: QueueMembers = replica.members
         if !members.holding.contains(where: { $0 != replica.name && members.answers($0) }) {
-            // Deleted settings have no values, and 0.6.0 has stored empty ones.
+            // Deleted settings have no values, or in a journal of format 7 empty ones.
             holdings.strandedSettings =
                 tally.settings.filter { $1.values ?? QueueSettings() != QueueSettings() }.keys
                 .sorted()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import GatewayAPI
 
 /// The workers that a holder knows: those that wait for a job, and those that have one.
 struct WaitingWorkers: Sendable {

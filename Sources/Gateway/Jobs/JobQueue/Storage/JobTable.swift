@@ -41,8 +41,6 @@ package struct JobRecord: Equatable, Sendable {
     /// Whether this member's content has failed its check, and must come from another replica.
     package var isDamaged: Bool = false
     /// An array of one, so that the dozens of copies in a transaction share the job.
-    ///
-    /// It stands last, since `==` compares in this order, and the others differ more cheaply.
     private var shared: [Job]
 
     package init(_ job: Job) { shared = [job] }
@@ -68,8 +66,20 @@ package struct JobRecord: Equatable, Sendable {
     }
 
     package var errorBytes: Int { job.history.errorBytes }
+    /// Where the job stands in the schedule.
+    package var turn: (queue: String, primary: String, position: JobPosition) {
+        (job.queue, job.primary, job.position)
+    }
 
-    package func hasSameJob(as other: JobRecord) -> Bool { shared == other.shared }
+    /// Looks first at what tells most values apart.
+    package func hasSameJob(as other: JobRecord) -> Bool {
+        job.version == other.job.version && job.phase == other.job.phase && shared == other.shared
+    }
+
+    package static func == (one: JobRecord, other: JobRecord) -> Bool {
+        one.endedAt == other.endedAt && one.isDamaged == other.isDamaged
+            && one.hasSameJob(as: other) && one.copies == other.copies
+    }
 
     package var isConfirmed: Bool { copies.allSatisfy { $0.state == .current } }
 
@@ -141,8 +151,15 @@ package struct JobPosition: Comparable, Sendable {
     /// Comes before the keys that end at that time.
     init(before end: Instant) { self.init(turn: end, phase: .waiting, id: 0) }
 
+    /// The indices of the positions, from the earliest on.
+    package static func order(of positions: [JobPosition]) -> [Int] {
+        positions.indices.sorted { positions[$0] < positions[$1] }
+    }
+
     package static func < (one: JobPosition, other: JobPosition) -> Bool {
-        (one.turn, one.phase.rawValue, one.id) < (other.turn, other.phase.rawValue, other.id)
+        if one.turn != other.turn { return one.turn < other.turn }
+        return one.phase == other.phase
+            ? one.id < other.id : one.phase.rawValue < other.phase.rawValue
     }
 }
 

@@ -41,6 +41,8 @@ package struct JobTally: Sendable {
     package private(set) var keys = KeyTally()
     /// The settings of each queue, also those of tombstones.
     private(set) var settings: [String: StoredSettings] = [:]
+    /// The queues that have dead letters here, and name a queue for them.
+    package private(set) var redirected: Set<String> = []
     /// The queue of each record that needs repair.
     private(set) var damaged: [Job.ID: String] = [:]
     /// For each queue, the latest error among those of failing jobs and dead letters.
@@ -90,6 +92,7 @@ package struct JobTally: Sendable {
             changedQueues.insert(next.record.job.queue)
             return
         }
+        defer { reviewRedirection(after: former?.record, next?.record) }
         if let next { count(next, by: 1) }
         if let former { count(former, by: -1) }
         if let record = next?.record {
@@ -99,6 +102,20 @@ package struct JobTally: Sendable {
             guard let dropped = job.settings else { return }
             settings[job.queue] = nil
             droppedSettings[job.queue] = dropped
+        }
+    }
+
+    private mutating func reviewRedirection(after former: JobRecord?, _ next: JobRecord?) {
+        guard let record = next ?? former,
+            record.job.settings != nil || record.job.phase == .dead || former?.job.phase == .dead
+        else { return }
+        let queue = record.job.queue
+        if settings[queue]?.values?.deadLetterQueue != nil,
+            queues[queue]?.contains(where: { $0.dead > 0 }) == true
+        {
+            redirected.insert(queue)
+        } else {
+            redirected.remove(queue)
         }
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Determinism
+import GatewayAPI
 
 /// A job of a queue without its payload, as all members that keep it have it; or a `JobSeries`.
 ///
@@ -16,7 +17,7 @@ package struct Job: Equatable, Sendable {
         case waiting(due: Instant)
         /// A worker has it; can go to `waiting`, `dead`, `done`.
         ///
-        /// If it is given back, it is due at `place` again. Members of 0.6.0 do not keep that.
+        /// If it is given back, it is due at `place` again. A record of format 7 lacks that.
         case running(until: Instant, place: Instant?)
         /// Is out of attempts or time; can go to `waiting`, `done`.
         case dead(since: Instant)

@@ -29,7 +29,7 @@ package struct JobContent: Equatable, Sendable {
         self.init(payload, encodedAttributes: writer.bytes, checksum: nil)
     }
 
-    /// - `checksum`: `nil` computes it, as for a job that 0.5.0 has stored or sent.
+    /// - `checksum`: `nil` computes it, as for a job that is stored in format 6.
     package init(_ payload: [UInt8], encodedAttributes: [UInt8], checksum: UInt32?) {
         self.payload = payload
         self.encodedAttributes = encodedAttributes

@@ -2,7 +2,7 @@
 
 package import Determinism
 
-/// What has happened to a job, for those who debug it; members of 0.5.0 keep none of it.
+/// What has happened to a job, for those who debug it; a record of format 6 has none of it.
 package struct JobHistory: Equatable, Sendable {
     package struct Failure: Equatable, Sendable {
         package let attempt: Int
@@ -29,7 +29,7 @@ package struct JobHistory: Equatable, Sendable {
     package var failures: [Failure] = []
     /// Whether a worker has made the job a dead letter.
     package var isGivenUp: Bool = false
-    /// Whether an operator has ended the job; members of 0.6.0 do not keep this.
+    /// Whether an operator has ended the job.
     package var isCancelled: Bool = false
 
     /// Whether the job was given up for want of a good copy; no worker has reported that failure.
@@ -52,11 +52,9 @@ package struct JobHistory: Equatable, Sendable {
         isGivenUp = report.isFinal
     }
 
-    /// Takes from the `former` value what a member of 0.5.0 has dropped, or a call has shifted.
+    /// Keeps the time of the `former` value, since each call shifts it a little.
     mutating func complete(from former: JobHistory) {
-        guard let known = former.added else { return }
-        if added == nil { failures = former.failures }
-        added = known
+        added = former.added ?? added
     }
 }
 

@@ -61,6 +61,8 @@ package enum JobIDs {
 extension Job.ID {
     package var hasKey: Bool { self >> 127 == 1 }
 
+    /// Whether this is the first job of a request with a key.
+    package var isFirstOfKey: Bool { hasKey && line == 0 }
     var hasBriefKey: Bool { hasKey && (self >> 40) & 0xFF_FFFF == 0 }
 
     /// The bits that all ids with the same idempotency key share.

@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayAPI
+
 /// The options that a sender has chosen for a job, or an operator for the jobs of a queue.
 package struct JobChoices: Equatable, Sendable {
+    /// SQS's meaning of a job, for what its queue does not set: no pause, and no end of attempts.
+    package static let sqs: JobChoices = {
+        var choices = JobChoices()
+        choices.backoff = .zero
+        choices.attemptLimit = QueueOption.attempts.range.upperBound
+        return choices
+    }()
+
     package var delay: Duration?
     package var ttl: Duration?
     package var attemptLimit: Int?
     package var backoff: Duration?
 
     package init() {}
-
-    /// Chooses every option.
-    package init(_ options: JobOptions) {
-        delay = options.delay
-        ttl = options.ttl
-        attemptLimit = options.attemptLimit
-        backoff = options.backoff
-    }
 
     /// What is not chosen here comes from `defaults`.
     func over(_ defaults: JobChoices?) -> JobChoices {
@@ -49,6 +51,8 @@ package struct QueueSettings: Equatable, Sendable {
     package var sqsWait: Duration?
     /// How long a job may be due or run before that is a fault.
     package var maxWait: Duration?
+    /// The queue to which the dead letters move.
+    package var deadLetterQueue: String?
 
     package init() {}
 }
@@ -76,19 +80,15 @@ package final class StoredSettings: Equatable, Sendable {
 
 /// A change of some of a queue's settings.
 package struct SettingsChange: Equatable, Sendable {
-    /// Their order is part of the bytes of a call.
-    package enum Field: String, CaseIterable, Sendable {
-        case lease, delay, ttl, attempts, backoff, paused, sqsWait, maxWait
-
-        static func all(in form: JobForm) -> [Field] {
-            allCases.filter { $0 != .maxWait || form >= .third }
-        }
+    /// The fields that a call of this form has.
+    static func fields(in form: JobForm) -> [QueueField] {
+        QueueField.allCases.filter { form == .fourth || $0 != .deadLetterQueue }
     }
 
     /// `nil` deletes the settings.
     package var values: QueueSettings?
     /// What is taken from `values`.
-    package var fields: Set<Field> = []
+    package var fields: Set<QueueField> = []
     /// The time of day in milliseconds, so that the change also beats revisions that are not known.
     ///
     /// A holder never raises it: a call that has hung in a link would then undo a later change.
@@ -103,10 +103,30 @@ package struct SettingsChange: Equatable, Sendable {
         guard let values else { return StoredSettings(nil, revision: revision) }
         var next: QueueSettings = former?.values ?? QueueSettings()
         for option in QueueOption.all where fields.contains(option.field) {
-            next[keyPath: option.place] = values[keyPath: option.place]
+            next[option] = values[option]
         }
         if fields.contains(.attempts) { next.defaults.attemptLimit = values.defaults.attemptLimit }
         if fields.contains(.paused) { next.isPaused = values.isPaused }
+        if fields.contains(.deadLetterQueue) { next.deadLetterQueue = values.deadLetterQueue }
         return StoredSettings(next == QueueSettings() ? nil : next, revision: revision)
+    }
+}
+
+extension QueueSettings {
+    package subscript(option: QueueOption<Duration>) -> Duration? {
+        get { Self.place(of: option.field).flatMap { self[keyPath: $0] } }
+        set { if let place = Self.place(of: option.field) { self[keyPath: place] = newValue } }
+    }
+
+    private static func place(of field: QueueField) -> WritableKeyPath<Self, Duration?>? {
+        switch field {
+        case .lease: \.lease
+        case .delay: \.defaults.delay
+        case .ttl: \.defaults.ttl
+        case .backoff: \.defaults.backoff
+        case .sqsWait: \.sqsWait
+        case .maxWait: \.maxWait
+        case .attempts, .paused, .deadLetterQueue: nil
+        }
     }
 }

@@ -29,8 +29,7 @@ package final class CallBroker: Sendable {
 
     private let state: Mutex<State>
     private let alarm = Alarm()
-    /// Woken when a call can be leased.
-    let topic = Topic()
+    let topics = WorkerTopics()
     /// The most bytes that the body of a call or a reply may have.
     let bodyLimit: Int
 
@@ -123,9 +122,10 @@ package final class CallBroker: Sendable {
                     replyLimit: replyLimit,
                     now: now
                 )
+                topics.noteWaiting(state.queue.waitingCount)
                 return state.callers.add(waiter, as: number)
             }
-            topic.wake()
+            topics.wake(workersOf: method)
             setAlarm()
             return number
         } catch {
@@ -167,21 +167,23 @@ package final class CallBroker: Sendable {
     /// Leases the oldest call of these methods, or of any, if one waits.
     func lease(_ methods: Set<String>?, for lease: Duration) -> (id: String, QueuedCall)? {
         advance()
-        // Each new call has all waiting clients look, and most of them find nothing.
-        guard state.withLock({ $0.queue.waitingCount }) > 0 else { return nil }
         let now = MonotonicClock.now
-        let id = Self.newID()
-        let call = state.withLock { state in
-            state.queue.take(methods, as: id, until: now + lease, now: now)
+        let call: QueuedCall? = state.withLock { state in
+            defer { topics.noteWaiting(state.queue.waitingCount) }
+            return state.queue.take(methods, as: Self.newID(), until: now + lease, now: now)
         }
-        guard let call else { return nil }
+        guard let call, let id = call.latestLease else { return nil }
         setAlarm()
         return (id, call)
     }
 
     /// Offers a leased call again, because the client left before it got the call.
     func takeBack(_ id: String) {
-        if state.withLock({ $0.queue.takeBack(id) }) { topic.wake() }
+        let isOffered: Bool = state.withLock { state in
+            defer { topics.noteWaiting(state.queue.waitingCount) }
+            return state.queue.takeBack(id)
+        }
+        if isOffered { topics.wakeAll() }
     }
 
     /// Answers a leased call.
@@ -257,9 +259,10 @@ package final class CallBroker: Sendable {
                     state.callers.finish(ending.number, with: ending)
                 }
             }
+            topics.noteWaiting(state.queue.waitingCount)
             return isOffered
         }
-        if isOffered { topic.wake() }
+        if isOffered { topics.wakeAll() }
     }
 
     /// Has `advance` called when the next lease or call expires.

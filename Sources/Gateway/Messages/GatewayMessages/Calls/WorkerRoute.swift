@@ -58,7 +58,7 @@ struct WorkerRoute: Sendable {
         guard broker.expect(names, for: wait ?? .zero) else { throw .tooManyMethods }
         if let response = take(names, for: lease) { return .now(response) }
         guard let wait, wait > .zero else { return .now(Response(.noContent)) }
-        return .parked(on: broker.topic, deadline: wait) { last in
+        return .parked(on: broker.topics.topic(ofWorkersOf: names), deadline: wait) { last in
             take(names, for: lease) ?? (last ? Response(.noContent) : nil)
         }
     }

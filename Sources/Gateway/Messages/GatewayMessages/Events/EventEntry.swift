@@ -3,8 +3,6 @@
 import Serf
 
 /// An entry in the numbered events of one run of a node (docs/internals/lane-protocol.md §8).
-///
-/// Version 0.2.0 ignores all but `event`.
 enum EventEntry: Equatable, Sendable {
     case event(UserEvent)
     /// The first entry of a run, if members may lack events of the outbox with this identity.

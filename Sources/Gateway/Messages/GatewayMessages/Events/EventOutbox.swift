@@ -128,7 +128,7 @@ final class EventOutbox: Sendable {
                 let timeout = Self.callTimeout
                 _ = try await access.call(.event, of: name, body: batch.bytes, within: timeout)
             } catch .unknownMethod {
-                // Version 0.1.0 knows no events.
+                // A program that embeds the library takes no events.
             } catch {
                 guard error != .stopped else { return false }
                 try? await Task.sleep(for: backoff.next())

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayAPI
-import GatewayRequests
+package import GatewayRequests
 import HTTP1
 package import HTTPServer
 import JSONText
@@ -12,16 +12,31 @@ import TextForms
 
 /// `GET /events`: events about members and messages, as server-sent events.
 package struct EventsRoute: Sendable {
-    let feed: Feed
+    /// The events without a payload, which need no more than the list of members does.
+    private static let statusTypes: EventTypes = [
+        EventType.memberJoin, .memberUpdate, .memberSuspect, .memberAlive, .memberDead,
+        .memberLeave, .serviceUpdate, .gap,
+    ].reduce([]) { $0.union(EventTypes($1)) }
 
-    package init(feed: Feed) { self.feed = feed }
+    let feed: Feed
+    private let admission: AccessControl
+
+    package init(feed: Feed, admission: AccessControl) {
+        self.feed = feed
+        self.admission = admission
+    }
 
     package func add(to router: inout Router) {
-        router.on(.get, "/events", for: .read, handle: stream)
+        router.on(.get, "/events", for: .status, handle: stream)
     }
 
     private func stream(_ request: Request) throws(Problem) -> Handling {
         let query = try EventsQuery(request.query, request.fields)
+        if !query.types.isSubset(of: Self.statusTypes),
+            let refusal = admission.refusal(of: .read, to: request)
+        {
+            throw refusal
+        }
         let (place, gap) = feed.start(after: query.after, query.types)
         let head = Response(
             .ok,

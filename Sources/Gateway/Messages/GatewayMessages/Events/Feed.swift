@@ -64,7 +64,9 @@ package final class Feed: Sendable {
     private let state: Mutex<State>
     let journal: JournalStore?
     let inboxStore: InboxStore?
+    /// Readers' fetches go to the first with a journal, and otherwise to the second.
     private let fetches: FetchedMessages?
+    let unconfirmed = UnconfirmedMessages()
     /// Whether a stream of events has been a reader of messages.
     private let hasStreamed = Atomic(false)
     private let isFinished = Atomic(false)
@@ -145,7 +147,7 @@ package final class Feed: Sendable {
         case .changed(let event, let isSelf):
             guard let type = EventType(event) else { return }
             state.withLock { state in
-                state.append(type, Self.data(of: event, isSelf, at: now, address: state.address))
+                state.append(type, event.data(isSelf: isSelf, at: now, address: state.address))
             }
             eventTopic.wake()
         case .serf(let output): hear(serf: output)
@@ -206,10 +208,13 @@ package final class Feed: Sendable {
         eventTopic.wake()
     }
 
-    /// Adds messages to an inbox that has no journal.
-    func take(_ messages: [InboxMessage]) {
-        show(messages.map { InboxPage.Entry(sequence: Self.unnumbered, message: $0) })
+    /// Adds messages to an inbox that has no journal; `numbered` gets the number of each.
+    func take(_ messages: [InboxMessage], numbered: (UInt64) -> Void = { _ in }) {
+        show(messages.map { InboxPage.Entry(sequence: Self.unnumbered, message: $0) }, numbered)
     }
+
+    /// The number of the last message, other than a ping, that memory does not hold any more.
+    var lastDropped: UInt64 { state.withLock { $0.inbox.missing.messages } }
 
     private func isRepeat(_ message: ReceivedMessage) -> Bool {
         guard let source = message.source else { return false }
@@ -225,7 +230,7 @@ package final class Feed: Sendable {
     private static let unnumbered: UInt64 = 0
 
     /// Shows messages to readers.
-    private func show(_ entries: [InboxPage.Entry]) {
+    private func show(_ entries: [InboxPage.Entry], _ numbered: (UInt64) -> Void = { _ in }) {
         guard !entries.isEmpty else { return }
         let deferredBytes = min(EventLog.deferredPayloadBytes, limits.eventPayloadBytes)
         var hook: (@Sendable (Bool) -> Void)?
@@ -241,6 +246,7 @@ package final class Feed: Sendable {
             state.withLock { state in
                 repeat {
                     state.show(entries[index], rendered: large.take())
+                    numbered(state.inbox.next - 1)
                     index += 1
                 } while index < entries.count
                     && entries[index].message.payloadBytes <= deferredBytes
@@ -250,21 +256,6 @@ package final class Feed: Sendable {
         inboxTopic.wake()
         hook?(entries.allSatisfy { $0.message.isPing })
         eventTopic.wake()
-    }
-
-    private static func data(
-        of event: MemberEvent,
-        _ isSelf: Bool,
-        at now: Int64,
-        address: String?
-    ) -> [UInt8] {
-        var json = JSONWriter(capacity: 512)
-        json.openObject()
-        json.member("at", Timestamp.rfc3339(unixMilliseconds: now))
-        json.key("member")
-        MemberWriter(localHTTP: address).write(event.member, isSelf: isSelf, to: &json)
-        json.closeObject()
-        return json.bytes
     }
 
     // MARK: HTTP's threads
@@ -344,8 +335,11 @@ package final class Feed: Sendable {
         }
     }
 
-    /// Notes that a reader has had these messages, so that the journal may delete them.
-    func noteFetch(of numbers: [UInt64]) { fetches?.add(numbers) }
+    /// Notes that a reader has had these messages, so that they need not be kept.
+    func noteFetch(of numbers: [UInt64]) {
+        guard !numbers.isEmpty else { return }
+        fetches?.add(numbers) ?? unconfirmed.noteFetch(of: numbers)
+    }
 
     package var hasHadReader: Bool { fetches?.hasAny == true }
 
@@ -366,8 +360,7 @@ package final class Feed: Sendable {
     ) -> EventLog.Reading {
         var messages: [UInt64] = []
         defer { noteFetch(of: messages) }
-        let isNoted = !isPeeking && fetches != nil
-        if isNoted, types.contains(EventTypes(.message)) {
+        if !isPeeking, types.contains(EventTypes(.message)) {
             hasStreamed.store(true, ordering: .relaxed)
         }
         return state.withLock { state in
@@ -378,7 +371,7 @@ package final class Feed: Sendable {
                 told: told,
                 into: &content,
                 room: room,
-                appended: { if isNoted { messages.append($0) } },
+                appended: { if !isPeeking { messages.append($0) } },
                 render: { entry, id in
                     let body = MessageBody(entry.message, sequence: entry.sequence)
                     return EventFrame.event(EventType(entry.message), id: id, body)

@@ -15,7 +15,7 @@ struct ConsumersRoute: Sendable {
     func add(to router: inout Router) {
         let limit = Deadline.journal()
         router.on(.post, "/messages/ack", for: .send, within: limit, respond: acknowledge)
-        router.on(.get, "/consumers", for: .read, within: limit, respond: list)
+        router.on(.get, "/consumers", for: .status, within: limit, respond: list)
         router.on(.delete, "/consumers/{name}", for: .operate, within: limit, respond: delete)
         router.on(.get, "/consumers/{name}/preview", for: .operate, within: limit, respond: preview)
         DeadLettersRoute(consumers: consumers).add(to: &router)

@@ -3,7 +3,7 @@
 import Journal
 import Synchronization
 
-/// Tells the journal which messages readers have had, so that durable ones stop waiting for them.
+/// Tells the journal which messages readers have had, so that they stop waiting for one.
 ///
 /// One operation is in progress at a time, however many readers there are. A report that is lost
 /// only keeps its messages longer.
@@ -22,7 +22,7 @@ final class FetchedMessages: Sendable {
 
     init(_ journal: JournalStore) { self.journal = journal }
 
-    /// Whether a reader has had messages while durable ones were unread.
+    /// Whether a reader has had messages while some were unread.
     var hasAny: Bool { state.withLock { $0.hasAny } }
 
     /// - `numbers`: in ascending order.

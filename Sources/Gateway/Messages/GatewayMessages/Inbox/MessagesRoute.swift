@@ -100,7 +100,7 @@ struct MessagesQuery: Equatable, Sendable {
     var pings = true
     /// Only messages with one of these topics are returned, unless it is empty.
     var topics: [String] = []
-    /// Whether the client only looks, so that durable messages go on waiting for their reader.
+    /// Whether the client only looks, so that the messages go on waiting for their reader.
     var isPeeking: Bool = false
 
     init(_ query: Query) throws(Problem) {

@@ -24,8 +24,14 @@ package final class Outbox: Sendable {
         let response: Response
     }
 
-    /// How long a message is kept whose request has no `ttl`.
-    static let lifetime: Duration = .seconds(24 * 3_600)
+    /// How long messages without a `ttl` still wait for a member that has left for good.
+    ///
+    /// A node with `--leave-on-stop` leaves so at each restart.
+    private static let timeAfterLeave: Duration = .seconds(24 * 3_600)
+    /// The longest time between two looks at what expires.
+    ///
+    /// The journal's time goes on while the machine sleeps, and members leave.
+    private static let expiryInterval: Duration = .seconds(3_600)
     /// The shortest time between two attempts to store a batch in a full outbox.
     ///
     /// Otherwise each delivery to any member would have the journal measure the batch again.
@@ -140,7 +146,7 @@ package final class Outbox: Sendable {
                 }
             case .waiting(let numbers, let refused):
                 for recipient in outgoing.recipients { delivery.wake(recipient) }
-                if let ttl = outgoing.posts.lazy.map(\.ttl).min() { expire(in: ttl) }
+                expire(in: outgoing.posts.lazy.compactMap(\.ttl).min() ?? Self.expiryInterval)
                 follower.note(outgoing.posts)
                 if !refused.isEmpty {
                     results.countRefused(outgoing.statuses(refused).count { $0 == .refused })
@@ -240,9 +246,8 @@ package final class Outbox: Sendable {
     }
 
     private func expire(in wait: Duration) {
-        // Wakes at least once an hour, because the journal's time goes on while the machine sleeps,
-        // and a little later, so that the message has expired by that time.
-        let time = MonotonicClock.now + min(wait, .seconds(3_600)) + .milliseconds(2)
+        // Wakes a little later, so that the message has expired by that time.
+        let time = MonotonicClock.now + min(wait, Self.expiryInterval) + .milliseconds(2)
         expiry.set(to: time) { [weak self] in await self?.expire() }
     }
 
@@ -253,6 +258,12 @@ package final class Outbox: Sendable {
                 !copies.isEmpty
             {
                 results.end(copies, as: .expired)
+            }
+            let members: MemberSnapshot = roster.soFar.snapshot
+            for recipient in try await recipients()
+            where recipient.timeLeft == nil && members.member(named: recipient.name)?.isGone == true
+            {
+                try await journal.perform(.limitWait(for: recipient.name, to: Self.timeAfterLeave))
             }
             if let wait = try await journal.perform(.timeToExpiry()) { expire(in: wait) }
         } catch {

@@ -25,10 +25,8 @@ struct OutboxBatch: Equatable, Sendable {
     /// A batch of events ends with the event whose payload reaches this size.
     static let payloadBytes = 512 << 10
 
-    /// The error for bytes that are not a batch; releases before 0.4.0 answer a topic so.
+    /// The error for bytes that are not a batch.
     static let refusal: String = "the request is not a batch of messages"
-    /// The same error of 0.1.0.
-    fileprivate static let firstRefusal: String = "this is no parcel"
 
     var identity: UInt64
     var entries: [Entry]
@@ -160,7 +158,7 @@ struct CheckedBatch: Equatable, Sendable {
 }
 
 /// A reply consists of the highest number of the batch's outbox (8 bytes), and of the identities of
-/// the sender's other outboxes (8 bytes each). Nodes of the first release reply with no bytes.
+/// the sender's other outboxes (8 bytes each).
 extension OutboxReply {
     /// Reads a reply; `nil` for other bytes.
     init?(_ bytes: [UInt8]) {
@@ -180,29 +178,31 @@ extension OutboxReply {
     }
 }
 
-/// The error of a recipient whose inbox has room only for a part of a batch, or for no message.
-///
-/// Earlier releases take it for any error, and send the whole batch again.
-struct InboxFull: Equatable, Sendable {
+/// The error of a recipient that lets the sender delete only a part of a batch, or no message.
+struct PartlyHeld: Equatable, Sendable {
     private static let word: String = "inbox-full"
+    private static let unreadWord: String = "unread"
 
     /// How many of the first messages the recipient has now.
     let held: Int
     /// See `OutboxReply.highest`.
     let highest: UInt64
+    /// Whether the others wait for a reader in an inbox without a journal; otherwise it is full.
+    var isUnread: Bool = false
 
-    init(held: Int, highest: UInt64) { (self.held, self.highest) = (held, highest) }
+    var text: String { "\(Self.word) \(held) \(highest)" + (isUnread ? " \(Self.unreadWord)" : "") }
+}
 
+extension PartlyHeld {
     /// Reads the text of the error; `nil` for any other.
     init?(_ text: String) {
-        let words = text.split(separator: " ", maxSplits: 3)
+        let words = text.split(separator: " ", maxSplits: 4)
         guard words.count >= 3, words[0] == Self.word, let held = UInt32(words[1]),
             let highest = UInt64(words[2])
         else { return nil }
-        self.init(held: Int(held), highest: highest)
+        let isUnread: Bool = words.count > 3 && words[3] == Self.unreadWord
+        self.init(held: Int(held), highest: highest, isUnread: isUnread)
     }
-
-    var text: String { "\(Self.word) \(held) \(highest)" }
 }
 
 extension OutboxCallResult {
@@ -210,12 +210,12 @@ extension OutboxCallResult {
     init(_ error: CallError) {
         self =
             switch error {
-            case .failed(OutboxBatch.refusal), .failed(OutboxBatch.firstRefusal): .unreadable
             case .failed(NextBatchHeader.refusal): .outOfOrder
             case .failed(let text):
-                InboxFull(text).map { .inboxFull(held: $0.held, highest: $0.highest) } ?? .failed
-            case .unknownMethod: .unknownMethod
-            case .notCapable: .noLanes
+                PartlyHeld(text).map {
+                    .partly(held: $0.held, highest: $0.highest, $0.isUnread ? .unread : .inboxFull)
+                } ?? .failed
+            case .unknownMethod, .notCapable: .notServed
             case .busy: .busy
             default: .failed
             }

@@ -71,6 +71,7 @@ final class OutboxDriver: Sendable {
             switch state.withLock({ $0.delivery.failure(for: name, at: MonotonicClock.now) })
         {
         case .inboxFull: .inboxFull
+        case .unread: .unread
         // An offer may have waited for the whole restart.
         case .notConfirmed: access.roster.isRestarting(name) ? .sending : .notConfirmed
         case nil: .sending
@@ -100,31 +101,21 @@ final class OutboxDriver: Sendable {
     }
 
     private func make(_ call: OutboxCall) async {
-        var method = PeerMethod.deliver
         var body = OutboxBatch(of: call.messages).bytes
         if case .deliverNext(let previous, let token) = call.method {
-            method = .deliverNext
             body = NextBatchHeader(previous: previous, token: token).bytes + body
-        }
-        // An earlier release lacks the method, and 0.1.0 would pass the call to its application.
-        if (try? access.roster.member(named: call.recipient))?.parsedTags.jobs?.release == .later {
-            body = CheckedBatch(body: body, isNext: method == .deliverNext).bytes
-            method = .deliverChecked
         }
         let version: UInt64 = access.roster.version
         let result: OutboxCallResult
         do throws(CallError) {
             let timeout = OutboxDelivery.callTimeout
             let reply = try await access.call(
-                method,
+                .deliverChecked,
                 of: call.recipient,
-                body: body,
+                body: CheckedBatch(body: body, isNext: call.method != .deliver).bytes,
                 within: timeout
             )
-            result = .confirmed(OutboxReply(reply))
-        } catch .unknownMethod where method == .deliverChecked {
-            // The member has gone back to an earlier release, and gossip will soon say so.
-            result = .failed
+            result = OutboxReply(reply).map(OutboxCallResult.confirmed) ?? .failed
         } catch {
             let isRestart: Bool = await awaitRestart(of: call.recipient, after: error, at: version)
             result = isRestart ? .restarting : OutboxCallResult(error)

@@ -16,14 +16,17 @@ import Synchronization
 final class OutboxReceiver: NodeFeature {
     /// What the inbox has made of a batch.
     private struct Outcome {
-        /// The first messages, which it has now; it has no room for the others.
+        /// The first messages, which the sender need not keep.
         let held: Int
         /// Those of them that it has not had before.
         let new: Int
     }
 
-    /// How long a refusal counts as present; earlier releases try again after a minute.
+    /// How long a refusal counts as present; a sender's pauses last up to a minute.
     private static let refusalMemory: Duration = .seconds(70)
+
+    /// How long an inbox without a journal lets a call wait for the reader of its messages.
+    private static let readerTime: Duration = .milliseconds(250)
 
     private struct State: Sendable {
         var outboxes = OutboxDuplicateFilter()
@@ -110,9 +113,13 @@ final class OutboxReceiver: NodeFeature {
         let outcome = try await store(batch, of: sender)
         node.countDurable(received: outcome.new)
         let isWhole = outcome.held == batch.entries.count
-        state.withLock { [backlog] in $0.refusal = isWhole ? nil : (MonotonicClock.now, backlog) }
+        let isInMemory: Bool = feed.inboxStore == nil
+        state.withLock { [backlog] in
+            $0.refusal = isWhole || isInMemory ? nil : (MonotonicClock.now, backlog)
+        }
         guard isWhole else {
-            throw .failed(InboxFull(held: outcome.held, highest: reply.highest).text)
+            let part = PartlyHeld(held: outcome.held, highest: reply.highest, isUnread: isInMemory)
+            throw .failed(part.text)
         }
         let last = batch.entries[batch.entries.count - 1].number
         end = BatchEnd(identity: batch.identity, number: last, token: token)
@@ -136,11 +143,12 @@ final class OutboxReceiver: NodeFeature {
             StreamPosition(peer: sender, stream: .outbox(batch.identity), sequence: $0.number)
         }
         guard let store = feed.inboxStore else {
-            let new = state.withLock { state in
-                zip(messages, positions).filter { !state.outboxes.isRepeat($1) }.map(\.0)
-            }
-            feed.take(new)
-            return Outcome(held: messages.count, new: new.count)
+            let known = await outboxes(of: sender).first { $0.identity == batch.identity }
+            let repeated: Int = positions.prefix { $0.sequence <= known?.highest ?? 0 }.count
+            let new = Array(zip(messages, positions).dropFirst(repeated))
+            let read: Int = await feed.unconfirmed.offer(new, to: feed, waiting: Self.readerTime)
+            note(Array(positions.prefix(repeated + read).suffix(1)))
+            return Outcome(held: repeated + read, new: read)
         }
         let result: Result<ArraySlice<AppendResult>, CallError> = await withCheckedContinuation {
             continuation in

@@ -15,7 +15,7 @@ struct OutboxRoute: Sendable {
     let roster: Roster
 
     func add(to router: inout Router) {
-        router.on(.get, "/outbox", for: .read, within: .journal(), respond: list)
+        router.on(.get, "/outbox", for: .status, within: .journal(), respond: list)
         // A full share takes a hundred commits.
         let limit = Deadline.journal(after: .seconds(25))
         router.on(.delete, "/outbox/{name}", for: .operate, within: limit, respond: cancel)
@@ -38,13 +38,13 @@ struct OutboxRoute: Sendable {
         }
         let now = UnixTime.now.milliseconds
         let recipients = all.map { recipient in
-            let end = now + Int64(recipient.timeLeft / .milliseconds(1))
+            let end: Int64? = recipient.timeLeft.map { now + Int64($0 / .milliseconds(1)) }
             return OutboxBody.Recipient(
                 name: recipient.name,
                 messages: recipient.held.messages,
                 bytes: recipient.held.bytes,
                 ageSeconds: Int(recipient.age.components.seconds),
-                expiresAt: Timestamp.rfc3339(unixMilliseconds: end),
+                expiresAt: end.map { Timestamp.rfc3339(unixMilliseconds: $0) } ?? OutboxBody.never,
                 reason: outbox.reason(for: recipient.name)
             )
         }

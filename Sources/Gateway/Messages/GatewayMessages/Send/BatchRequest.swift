@@ -115,9 +115,8 @@ struct BatchRequest: Sendable {
             )
         }
         guard message.timeout == timeout else { throw sharedOption("timeout") }
-        guard message.wait == wait || wait == nil && message.wait == .sent && !durable else {
-            throw sharedOption("wait")
-        }
+        // The usual wait satisfies each line, and a durable batch has none.
+        guard message.wait == wait || wait == nil && !durable else { throw sharedOption("wait") }
         // The outbox and the lane would overtake each other.
         guard message.durable == durable else {
             throw .invalidRequest(
@@ -171,7 +170,8 @@ struct BatchRequest: Sendable {
         let all = zip(runs, try recipients(by: access)).map { run, members in
             (MessageBatch.Run(run.lines, topic: run.topic, isReliable: run.reliable), members)
         }
-        return MessageBatch(payloads, in: all, confirm: wait ?? .sent, timeout: timeout)
+        let confirm: Confirmation = wait ?? SendRequest.usualWait
+        return MessageBatch(payloads, in: all, confirm: confirm, timeout: timeout)
     }
 }
 

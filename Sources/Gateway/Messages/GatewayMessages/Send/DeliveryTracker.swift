@@ -27,8 +27,7 @@ final class DeliveryTracker: Sendable {
 
     /// Notes the new status of one copy.
     func update(_ id: String, _ index: Int, _ copy: SentCopy) {
-        let message = messages.withLock { $0.update(id, index, copy) }
-        if message?.publishesReceipts == true { publish(id, copy) }
+        if messages.withLock({ $0.update(id, index, copy) }) != nil { publish(id, copy) }
     }
 
     /// Notes the new status of a copy of a durable message, which may be older than this process.

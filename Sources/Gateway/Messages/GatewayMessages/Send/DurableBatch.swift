@@ -51,7 +51,7 @@ struct DurableBatch: Sendable {
                         topic: run.topic,
                         to: names,
                         as: MessageID.ofLine(number, inBatch: id),
-                        ttl: run.ttl ?? Outbox.lifetime,
+                        ttl: run.ttl,
                         following: run.followedChoice
                     )
                 )

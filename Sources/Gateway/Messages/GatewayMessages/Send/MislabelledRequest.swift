@@ -10,8 +10,6 @@ import Memberlist
 /// Clients such as aiohttp label encoded JSON `application/octet-stream` by themselves. Without a
 /// parameter, the whole request with its `to` would be the payload for every member.
 enum MislabelledRequest {
-    private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
-
     /// Refuses bytes that are a valid request whose `to` finds a member, in any state.
     static func refuse(_ bytes: [UInt8], by access: NodeAccess) throws(Problem) {
         guard hasFieldsOfRequest(bytes), let request = try? SendRequest(json: bytes),
@@ -30,10 +28,8 @@ enum MislabelledRequest {
     /// Other payloads end this look at their first byte or field, and no value is copied.
     private static func hasFieldsOfRequest(_ bytes: [UInt8]) -> Bool {
         var reader = JSONReader(bytes, maximumDepth: JSONBodyReader.maximumDepth)
-        if bytes.starts(with: byteOrderMark) {
-            reader.restart(in: byteOrderMark.count..<bytes.count)
-        }
         do {
+            reader.restart(in: try BodyText.json(in: bytes.indices, of: bytes))
             try reader.enterObject()
             while let name = try reader.nextKey(), SendRequest.fieldNames.contains(name) {
                 if name == "to" { return true }

@@ -118,7 +118,7 @@ extension Roster {
 
     /// Why nothing was stored for these names, which the journal does not know either.
     func problem(withUnknown names: [String]) -> Problem {
-        isComplete ? .unknownMembers(names) : .membersNotKnown
+        soFar.doubt ?? .unknownMembers(names)
     }
 }
 

@@ -276,6 +276,11 @@ struct SendRequest {
         return choice.stored
     }
 
+    /// How far a message is followed that is not durable, unless the client says otherwise.
+    ///
+    /// A copy whose recipient cannot confirm it is followed until it is sent.
+    static let usualWait: Confirmation = .delivered
+
     /// Returns the order for the node; chosen members are looked up now.
     func messageRequest(by access: NodeAccess) throws(Problem) -> MessageRequest {
         let members = try recipients.members(by: access, following: follows)
@@ -290,7 +295,7 @@ struct SendRequest {
             timeout: timeout
         )
         outgoing.topic = topic
-        outgoing.confirm = wait ?? .sent
+        outgoing.confirm = wait ?? Self.usualWait
         return outgoing
     }
 }
@@ -315,7 +320,7 @@ enum SendRecipients: Equatable {
     func members(by access: NodeAccess, following: Bool = false) throws(Problem) -> Recipients {
         switch self {
         case .members(let recipients):
-            if case .everyoneElse = recipients, !access.roster.isComplete { throw .membersNotKnown }
+            if case .everyoneElse = recipients { _ = try access.roster.complete() }
             return recipients
         case .chosen(let choice) where following: return .named(try choice.lastOwner(by: access))
         case .chosen(let choice): return .named(try choice.members(by: access))

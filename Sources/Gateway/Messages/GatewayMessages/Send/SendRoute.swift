@@ -46,7 +46,6 @@ final class SendRoute: Sendable {
             return SentMessage(
                 id: id,
                 confirm: .delivered,
-                publishesReceipts: true,
                 copies: copies.map { SentCopy($0) }
             ).report(outbox)
         }
@@ -57,8 +56,7 @@ final class SendRoute: Sendable {
         let outgoing = try message.messageRequest(by: access)
         if message.durable { return try store(message, outgoing, request) }
         try access.requireMembership()
-        // A client that says how far the message is followed also gets the receipts.
-        let posting = Posting(outgoing, publishesReceipts: message.wait != nil, by: self)
+        let posting = Posting(outgoing, by: self)
         return try keys.once(request, within: posting.time) { posting.handling }
     }
 }
@@ -70,11 +68,10 @@ private final class Posting: Sendable {
     private let id: String = MessageID.now()
     private let claim = RequestClaim()
     private let outgoing: MessageRequest
-    private let publishesReceipts: Bool
     private let route: SendRoute
 
-    init(_ outgoing: consuming MessageRequest, publishesReceipts: Bool, by route: SendRoute) {
-        (self.outgoing, self.publishesReceipts, self.route) = (outgoing, publishesReceipts, route)
+    init(_ outgoing: consuming MessageRequest, by route: SendRoute) {
+        (self.outgoing, self.route) = (outgoing, route)
     }
 
     var time: Duration { outgoing.timeout + Deadline.nodeTimeout }
@@ -98,7 +95,6 @@ private final class Posting: Sendable {
             let message = SentMessage(
                 id: id,
                 confirm: outgoing.confirm,
-                publishesReceipts: publishesReceipts,
                 copies: deliveries.map { .direct($0) }
             )
             route.receipts.add(message)
@@ -119,7 +115,7 @@ struct BroadcastRoute: Sendable {
     private func broadcast(_ request: Request) throws(Problem) -> Handling {
         let payload = try Self.payload(request)
         return try keys.once(request, within: Deadline.nodeTimeout) { () throws(Problem) in
-            guard access.roster.isComplete else { throw .membersNotKnown }
+            _ = try access.roster.complete()
             try access.requireMembership()
             let claim = RequestClaim()
             let deadline = Deadline(Deadline.nodeTimeout) { Problem.late(claim).response }
@@ -184,13 +180,12 @@ extension SendRoute {
             topic: message.topic,
             to: recipients,
             as: id,
-            ttl: message.ttl ?? Outbox.lifetime,
+            ttl: message.ttl,
             following: message.followedChoice
         )
         let sent = SentMessage(
             id: id,
             confirm: wait ?? .delivered,
-            publishesReceipts: true,
             copies: recipients.map {
                 .durable(.waiting, recipient: $0, bytes: post.payload.count, milliseconds: 0)
             }

@@ -14,8 +14,6 @@ struct SentMessage: Equatable, Sendable {
     let id: String
     /// How far the copies are followed.
     let confirm: Confirmation
-    /// Whether later status changes are published as `receipt` events.
-    let publishesReceipts: Bool
     /// One for each recipient, in the order of the response.
     var copies: [SentCopy]
     private let postedAt = MonotonicClock.now
@@ -132,8 +130,6 @@ enum SentCopy: Equatable, Sendable {
 
     private var cause: (code: String, sentence: String)? {
         switch self {
-        case .direct(let delivery) where delivery.lacksLane:
-            ("no-lane", "a topic needs a lane, and this node has none to the member at the moment")
         case .direct(let delivery): delivery.failure.map { ($0.code, $0.sentence) }
         case .durable(.expired, _, _, _, _):
             ("expired", "the time for this message ended before the member had confirmed it")
@@ -207,6 +203,7 @@ extension DeliveryFailure {
             "the member's address cannot be reached: \(Errno(code: number))"
         case .connectionLost(let number): "the connection broke: \(Errno(code: number))"
         case .unusableAddress: "the member has no usable address"
+        case .noLane: "a topic needs a lane, and this node has none to the member at the moment"
         case .overloaded: "too many messages already wait for this member"
         case .unconfirmed: "the member did not confirm the message"
         case .stopped: "this node is shutting down"

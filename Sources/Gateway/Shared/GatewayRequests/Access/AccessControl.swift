@@ -81,7 +81,8 @@ package final class AccessControl: Sendable {
             return nil
         }
         return SigningClient(
-            token: token,
+            grant: token?.grant ?? policy.users?[request.user] ?? .everything,
+            user: token == nil ? request.user : nil,
             clientNames: request.clientNames,
             policy: policy,
             refusedTokens: refusedTokens
@@ -99,13 +100,12 @@ package final class AccessControl: Sendable {
         current.withLock { $0 }.allows(permission)
     }
 
-    /// See `AccessPolicy.refusal(of:to:clientNames:)`.
+    /// Why a client that was admitted may not do this as well; `nil` if it may.
     ///
     /// The request needs the permission from now on, so it ends if a reload takes that away.
     package func refusal(of permission: Permission, to request: Request) -> Problem? {
         request.require(permission.group)
-        return current.withLock { $0 }
-            .refusal(of: permission, to: request.fields, clientNames: request.clientNames)
+        return current.withLock { $0 }.refusal(of: permission, to: request)
     }
 
     /// The same for a request to a queue, which a token that names the queue may make.
@@ -119,8 +119,9 @@ package final class AccessControl: Sendable {
         current.withLock { $0 }.refusal(of: permission, toQueueRequest: request) == nil
     }
 
-    /// See `AccessPolicy.permissions(of:clientNames:)`.
+    /// See `AccessPolicy.permissions(of:clientNames:user:)`.
     package func permissions(of request: Request) -> [Permission] {
-        current.withLock { $0 }.permissions(of: request.fields, clientNames: request.clientNames)
+        current.withLock { $0 }
+            .permissions(of: request.fields, clientNames: request.clientNames, user: request.user)
     }
 }

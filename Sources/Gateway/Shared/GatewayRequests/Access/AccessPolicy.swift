@@ -7,11 +7,15 @@ import TextForms
 
 /// Decides from the head of a request whether its client may make it.
 ///
-/// Besides checking tokens, it keeps web pages of other sites from controlling the node through a
+/// A client is known by its token, its certificate, or else its user on this machine.
+///
+/// The policy also keeps web pages of other sites from controlling the node through a
 /// browser on this machine. Such a request has a foreign `Origin` or `Sec-Fetch-Site`. If the
 /// page's own name resolves to this machine (DNS rebinding), it has a foreign `Host`.
 package final class AccessPolicy: Sendable {
     let tokens: [BearerToken]
+    /// `nil` unless `GatewaySettings.asksForUsers(at:)`.
+    let users: UserGrants?
     private let allowed: Set<Permission>
     let origins: AllowedOrigins
     /// Names that `Host` may have; `nil` on a unix socket, which has no name.
@@ -23,8 +27,9 @@ package final class AccessPolicy: Sendable {
 
     /// Which requests are for the applications beside members, whose pages must not use the API.
     private enum Applications: Equatable {
-        /// Those that the path names.
         case none
+        /// Those that the path names, and all for `ApplicationOrigin.host`.
+        case byPath
         /// All for this host.
         case atHost(String)
         /// All.
@@ -33,32 +38,32 @@ package final class AccessPolicy: Sendable {
 
     /// - Parameters:
     ///   - settings: the tokens, the permissions and the names.
-    ///   - isUnix: whether the API listens on a unix socket.
     ///   - machineName: a name that needs no setting.
     package convenience init(
         _ settings: GatewaySettings,
-        isUnix: Bool,
         machineName: String? = MachineName.current
     ) {
-        var applications = Applications.none
-        if case .host(let name) = settings.proxyPlace {
-            applications = .atHost(HostName.canonical(name))
-        }
-        self.init(settings, isUnix: isUnix, machineName: machineName, applications)
+        let applications: Applications =
+            switch settings.proxyPlace {
+            case .api: .byPath
+            case .host(let name): .atHost(HostName.canonical(name))
+            case .listener: .none
+            }
+        self.init(settings, at: settings.listen, machineName: machineName, applications)
     }
 
     /// The policy of the listener that serves only applications.
     package convenience init(forApplicationsOf settings: GatewaySettings) {
-        var isUnix = false
-        if case .listener(let listener) = settings.proxyPlace { isUnix = listener.isUnix }
-        self.init(settings, isUnix: isUnix, machineName: MachineName.current, .only)
+        var listener: GatewaySettings.Listen = settings.listen
+        if case .listener(let own) = settings.proxyPlace { listener = own }
+        self.init(settings, at: listener, machineName: MachineName.current, .only)
     }
 
     /// The policy of the listener for SQS.
     package convenience init(forSQSOf settings: GatewaySettings) {
         self.init(
             settings,
-            isUnix: settings.sqs?.isUnix == true,
+            at: settings.sqs ?? settings.listen,
             machineName: MachineName.current,
             .none
         )
@@ -66,22 +71,25 @@ package final class AccessPolicy: Sendable {
 
     private init(
         _ settings: GatewaySettings,
-        isUnix: Bool,
+        at listener: GatewaySettings.Listen,
         machineName: String?,
         _ applications: Applications
     ) {
         self.applications = applications
-        serviceDomains = applications == .none ? [] : Set(settings.serviceDomains + ["localhost"])
+        let hasOwnOrigin: Bool = applications != .none && applications != .byPath
+        serviceDomains = hasOwnOrigin ? Set(settings.serviceDomains + ["localhost"]) : []
         tokens = settings.tokens
+        users = settings.asksForUsers(at: listener) ? UserGrants(settings.users) : nil
         allowed = settings.allowed
         origins = AllowedOrigins(settings.origins)
-        guard !isUnix else {
+        guard !listener.isUnix else {
             names = nil
             return
         }
         var names = Set(settings.hosts.map { HostName.canonical($0) })
         names.insert("localhost")
         if case .atHost(let name) = applications { names.insert(name) }
+        if applications == .byPath { names.insert(ApplicationOrigin.host) }
         if let machineName {
             let full = HostName.canonical(machineName)
             names.insert(full)
@@ -114,9 +122,7 @@ package final class AccessPolicy: Sendable {
                 if origin == "null", site == "same-origin" { continue }
                 return .foreignOrigin(origin)
             }
-            if let site, isForeign(site, head) {
-                return origins.isEmpty ? .foreignSite : .unnamedOrigin
-            }
+            if let site, let refusal = refusal(ofSite: site, head) { return refusal }
         }
         if let refusal = refusalByPermission(head) { return refusal }
         guard servesApplications(at: host), !Self.isProxied(head), host.flatMap(service) == nil
@@ -145,6 +151,8 @@ package final class AccessPolicy: Sendable {
         switch applications {
         case .none: false
         case .only: true
+        case .byPath:
+            host.map { HostName.canonical(HostPort(authority: $0).host) } == ApplicationOrigin.host
         case .atHost(let name):
             host.map { HostName.canonical(HostPort(authority: $0).host) } == name
                 || host.flatMap(service) != nil
@@ -160,20 +168,29 @@ package final class AccessPolicy: Sendable {
             guard let token = tokens.shown(in: fields, orAsPassword: isForBrowsers) else {
                 return .unauthorized(isTokenShown: !fields.isEmpty, asksForPassword: isForBrowsers)
             }
-            if !token.services.isEmpty {
-                guard requestedService(head).map(token.services.contains) == true else {
-                    return .notPermitted(beyond: token.services)
-                }
-            } else if !token.queues.isEmpty {
-                guard !isForBrowsers, token.opensQueue(at: head.path) else {
-                    return .notPermitted(beyond: token.queues, of: "queue")
-                }
-            } else if let permission, !token.permissions.contains(permission), !token.deploys(head)
-            {
-                return .notPermitted(permission, isTokenAtFault: true)
-            }
+            if let refusal = refusal(of: head, by: token.grant) { return refusal }
+        } else if let users, let permission, head.group != .status,
+            refusal(of: head, by: users[head.user]) != nil
+        {
+            return .notPermitted(permission, to: head.user)
         }
         return permission.flatMap { refusal(of: $0, whateverTheTokenOf: head.clientNames) }
+    }
+
+    /// Why a token with this grant may not make the request; `nil` if it may.
+    private func refusal(of head: RequestHeadInfo, by grant: Grant) -> Problem? {
+        guard grant.services.isEmpty else {
+            return requestedService(head).map(grant.services.contains) == true
+                ? nil : .notPermitted(beyond: grant.services)
+        }
+        guard grant.queues.isEmpty else {
+            return !servesApplications(at: head.fields["Host"]) && grant.opensQueue(at: head.path)
+                ? nil : .notPermitted(beyond: grant.queues, of: "queue")
+        }
+        guard let permission = head.group.flatMap({ Permission($0) }),
+            !grant.permissions.contains(permission), !grant.deploys(head)
+        else { return nil }
+        return .notPermitted(permission, isTokenAtFault: true)
     }
 
     /// Why the client's certificate or `--http-allow` refuses this; `nil` if neither does.
@@ -198,37 +215,38 @@ package final class AccessPolicy: Sendable {
         return .notPermitted(permission, toClient: names.joined(separator: " / "))
     }
 
+    /// What the client's token or user permits.
+    private func grant(of fields: HeaderFields, _ user: LocalUser) -> Grant {
+        guard takesTokens else { return users?[user] ?? .everything }
+        return tokens.shown(in: fields.values(of: "Authorization"))?.grant ?? Grant()
+    }
+
     /// Why a client that was admitted may not do this as well; `nil` if it may.
-    func refusal(
-        of permission: Permission,
-        to fields: HeaderFields,
-        clientNames: [String] = []
-    ) -> Problem? {
-        if let refusal = refusal(of: permission, whateverTheTokenOf: clientNames) { return refusal }
-        guard !tokens.isEmpty else { return nil }
-        let token: BearerToken? = tokens.shown(in: fields.values(of: "Authorization"))
-        return token?.permissions.contains(permission) == true
-            ? nil : .notPermitted(permission, isTokenAtFault: true)
+    func refusal(of permission: Permission, to request: Request) -> Problem? {
+        if let refusal = refusal(of: permission, whateverTheTokenOf: request.clientNames) {
+            return refusal
+        }
+        if grant(of: request.fields, request.user).permissions.contains(permission) { return nil }
+        return takesTokens
+            ? .notPermitted(permission, isTokenAtFault: true)
+            : .notPermitted(permission, to: request.user)
     }
 
     func refusal(of permission: Permission, toQueueRequest request: Request) -> Problem? {
-        let fields = request.fields
-        let names = request.clientNames
-        guard tokens.shown(in: fields.values(of: "Authorization"))?.queues.isEmpty == false else {
-            return refusal(of: permission, to: fields, clientNames: names)
-        }
-        return refusal(of: permission, whateverTheTokenOf: names)
+        grant(of: request.fields, request.user).queues.isEmpty
+            ? refusal(of: permission, to: request)
+            : refusal(of: permission, whateverTheTokenOf: request.clientNames)
     }
 
     func allows(_ permission: Permission) -> Bool { allowed.contains(permission) }
 
-    /// What the node, the client's certificate and its token permit, in the order of `Permission`.
-    func permissions(of fields: HeaderFields, clientNames: [String] = []) -> [Permission] {
-        var granted = allowed.intersection(Permission.granted(to: clientNames))
-        if !tokens.isEmpty {
-            let token = tokens.shown(in: fields.values(of: "Authorization"))
-            granted.formIntersection(token?.permissions ?? [])
-        }
+    /// What the node and the client's certificate, token or user permit, in the order of
+    /// `Permission`.
+    func permissions(of fields: HeaderFields, clientNames: [String], user: LocalUser)
+        -> [Permission]
+    {
+        let granted: Set<Permission> = allowed.intersection(Permission.granted(to: clientNames))
+            .intersection(grant(of: fields, user).permissions)
         return Permission.allCases.filter(granted.contains)
     }
 
@@ -258,16 +276,17 @@ package final class AccessPolicy: Sendable {
             && page.port ?? defaultPort == here.port ?? defaultPort
     }
 
-    /// Whether another site caused the request (W3C Fetch Metadata).
+    /// Refuses a request that another site has caused (W3C Fetch Metadata).
     ///
-    /// This also covers images, scripts and frames, which have no `Origin`. Following a link is
-    /// allowed: the page with the link cannot read the response.
-    private func isForeign(_ site: String, _ head: RequestHeadInfo) -> Bool {
-        guard site != "same-origin", site != "none" else { return false }
-        let isVisit =
+    /// This also covers images, scripts and frames, which have no `Origin`. A link may lead to the
+    /// dashboard or to an application. Other GETs can have effects, such as leasing messages.
+    private func refusal(ofSite site: String, _ head: RequestHeadInfo) -> Problem? {
+        guard site != "same-origin", site != "none" else { return nil }
+        let isLink: Bool =
             (head.method == .get || head.method == .head)
             && head.fields["Sec-Fetch-Mode"] == "navigate"
             && head.fields["Sec-Fetch-Dest"] == "document"
-        return !isVisit
+        guard isLink else { return origins.isEmpty ? .foreignSite : .unnamedOrigin }
+        return head.path == "/" || servesApplications(at: head.fields["Host"]) ? nil : .foreignLink
     }
 }

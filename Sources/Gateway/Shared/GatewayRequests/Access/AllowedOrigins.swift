@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationEssentials
 import HTTP1
 import HTTPServer
 import Reactor
@@ -69,25 +70,20 @@ struct AllowedOrigins: Sendable {
 /// (RFC 6454 §6.2).
 package struct WebOrigin: Hashable, Sendable, CustomStringConvertible {
     package let description: String
+    /// In lower case; an IPv6 address has its brackets.
+    package let host: String
 
     /// Reads a scheme, a host and perhaps a port; `nil` for anything else, such as `*` or a path.
     package init?(_ text: String) {
-        let text = text.lowercased()
-        guard let scheme = ["http", "https"].first(where: { text.hasPrefix($0 + "://") }) else {
-            return nil
-        }
-        let authority = text.dropFirst(scheme.utf8.count + 3)
-        let parts = HostPort(authority: authority)
-        let host = parts.host
-        let port = parts.port
-        guard Self.isHost(host), !authority.hasSuffix(":") else { return nil }
-        var origin = "\(scheme)://\(host)"
-        if let port {
-            guard let number = UInt16(digits: port), number > 0 else { return nil }
-            // Browsers leave out the port that belongs to the scheme.
-            if number != (scheme == "http" ? 80 : 443) { origin += ":\(number)" }
-        }
-        description = origin
+        guard let url = URLComponents(string: text.lowercased()), let scheme = url.scheme,
+            let usualPort = ["http": 80, "https": 443][scheme],
+            let host = url.encodedHost, Self.isHost(host), 1...65_535 ~= url.port ?? usualPort,
+            url.user == nil, url.path.isEmpty, url.query == nil, url.fragment == nil
+        else { return nil }
+        self.host = host
+        // Browsers leave out the port that belongs to the scheme.
+        let port: Int = url.port ?? usualPort
+        description = "\(scheme)://\(host)" + (port == usualPort ? "" : ":\(port)")
     }
 
     private static func isHost(_ host: String) -> Bool {

@@ -1,31 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import HTTPServer
 import JSONText
 import TextForms
 
 /// A secret that clients send (RFC 6750 §2.1), and what it permits them to do.
 package struct BearerToken: Equatable, Sendable {
     let secret: [UInt8]
-    package let permissions: Set<Permission>
-    /// The services that a token without permissions reaches, in lower case.
-    private(set) var services: Set<String> = []
-    /// The services whose instances it may register, drain and remove without `operate`.
-    package var deployed: Set<String> = []
+    let grant: Grant
 
-    /// The queues whose routes a token without permissions may use.
-    package var queues: Set<String> = []
-
-    package init(_ secret: [UInt8], for permissions: Set<Permission> = Set(Permission.allCases)) {
+    package init(_ secret: [UInt8], _ grant: Grant = .everything) {
         self.secret = secret
-        self.permissions = permissions
+        self.grant = grant
     }
 
-    /// Makes a token that reaches these services, and nothing else.
-    package init(_ secret: [UInt8], forServices services: Set<String>) {
-        self.init(secret, for: [])
-        self.services = services
-    }
+    /// The services whose instances the token may change.
+    package var deployed: Set<String> { grant.deployed }
 
     package var isEmpty: Bool { secret.isEmpty }
 
@@ -34,19 +23,6 @@ package struct BearerToken: Equatable, Sendable {
 
     /// Whether there is exactly one `Authorization` field, and it has the secret.
     func matches(_ fields: [String]) -> Bool { [self].shown(in: fields) != nil }
-
-    /// Whether the request shows or changes the instances of one of `deployed`.
-    func deploys(_ head: RequestHeadInfo) -> Bool {
-        let path: [String] = head.path.parts(separatedBy: "/", atMost: 4)
-        return head.group != .send && path.count > 2 && path[1] == "services"
-            && deployed.contains(path[2].lowercased())
-    }
-
-    /// Whether the path is that of one of `queues`, or lies below it.
-    func opensQueue(at path: String) -> Bool {
-        let parts = path.parts(separatedBy: "/", atMost: 4)
-        return parts.count > 2 && parts[1] == "queues" && queues.contains(parts[2])
-    }
 }
 
 extension BearerToken: CustomStringConvertible, CustomReflectable {

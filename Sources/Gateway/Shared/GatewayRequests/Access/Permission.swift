@@ -15,7 +15,7 @@ package enum Permission: String, CaseIterable, Sendable {
     init?(_ group: RouteGroup) {
         switch group {
         case .open: return nil
-        case .read: self = .read
+        case .status, .read: self = .read
         case .send: self = .send
         case .operate: self = .operate
         }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Determinism
-package import Findings
-import GatewayAPI
+package import GatewayAPI
 import HTTP1
 import HTTPServer
 package import Logging
@@ -44,13 +43,13 @@ package final class RefusedTokens: Sendable {
     private let logger: Logger
     /// By the start of their path.
     private let series = Mutex<[String: Series]>([:])
-    private let hook = Mutex<(@Sendable () -> Void)?>(nil)
+    private let hook = Hook<Void>()
 
     package init(logger: Logger) { self.logger = logger }
 
     /// Sets the function that runs when refusals begin to persist; it must not block.
     package func whenPersisting(_ body: @escaping @Sendable () -> Void) {
-        hook.withLock { $0 = body }
+        hook.set(body)
     }
 
     package func persisting(at now: Instant) -> [RefusedToken] {
@@ -87,7 +86,7 @@ package final class RefusedTokens: Sendable {
             all[purpose] = next
             return (purpose, next.count, isDue, next.persists && !former.persists)
         }
-        if begins { hook.withLock { $0 }?() }
+        if begins { hook(()) }
         guard isDue else { return }
         let reason: String = isKnown ? "it lacks the permission" : "it is not known"
         logger.warning(

@@ -93,6 +93,17 @@ extension Problem {
         retry: .afterOneSecond
     )
 
+    /// The same for a first node, which serves alone although the cluster may be at `addresses`.
+    package static func membersNotKnown(at addresses: [String]) -> Problem {
+        Problem(
+            .serviceUnavailable,
+            membersNotKnown.body.code,
+            "The node is alone, and no member has answered at \(addresses.joined(separator: ", ")) "
+                + "of its join list; nothing was done.",
+            retry: .afterOneSecond
+        )
+    }
+
     /// The request needs a member of the cluster, and the API server's source is an observer.
     package static let onlyObserving = Problem(
         .conflict,
@@ -134,15 +145,6 @@ extension Problem {
 
 /// The keyring.
 extension Problem {
-    /// The node has no keyring.
-    ///
-    /// If it began to encrypt in a running cluster, the other members could not read its packets.
-    package static let notEncrypted = Problem(
-        .conflict,
-        "not-encrypted",
-        "This node does not encrypt gossip, so it has no keys; start it with --key or --keyring."
-    )
-
     package static func unknownKey(_ id: String) -> Problem {
         Problem(.notFound, "unknown-key", "This node has no key with the id \(id).")
     }

@@ -4,6 +4,7 @@ package import GatewayAPI
 package import HTTP1
 package import HTTPServer
 import JSONText
+import Reactor
 import TextForms
 
 /// Why a request failed: everything that its client gets.
@@ -214,6 +215,32 @@ extension Problem {
         "foreign-origin",
         "Web pages of other sites may not use this node; to allow one, start it with --http-origin."
     )
+
+    static let foreignLink = Problem(
+        .forbidden,
+        "foreign-origin",
+        "A link from another site may lead only to the dashboard; type this address instead."
+    )
+
+    /// The client has no token, and `--http-user` does not grant its user this.
+    static func notPermitted(_ permission: Permission, to user: LocalUser) -> Problem {
+        // Programs that send mostly read too, and leasing needs both.
+        let list: String = permission == .read ? "read" : "read, \(permission)"
+        let rest: String =
+            switch user {
+            case .id(let id):
+                "which the user \(id) lacks. Run it as root, or grant it in the node's "
+                    + "settings and reload: http-user: {\(id): [\(list)]}"
+            case .relayed:
+                "which a request that a node has proxied lacks. To grant it, set "
+                    + "--http-token-file and send a token."
+            case .unknown:
+                "and the kernel cannot tell which user has connected. Keep the connection open "
+                    + "until the response, or set --http-token-file and send a token."
+            }
+        let detail: String = "This request needs the permission \(permission), \(rest)"
+        return Problem(.forbidden, "not-permitted", detail)
+    }
 
     /// The name of the client's certificate permits less.
     static func notPermitted(_ permission: Permission, toClient name: String) -> Problem {

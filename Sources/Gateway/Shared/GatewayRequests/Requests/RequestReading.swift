@@ -72,14 +72,14 @@ extension Request {
 }
 
 /// The text of a JSON body, as editors, shells and forms leave it.
-enum BodyText {
+package enum BodyText {
     private static let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
     /// Returns where the JSON in this part of a body is.
     ///
     /// Skips a byte-order mark, which RFC 8259 §8.1 allows readers to ignore. Refuses UTF-16 and
     /// forms with a sentence that names them: JSON's own error would only name a byte.
-    static func json(in range: Range<Int>, of body: [UInt8]) throws(Problem) -> Range<Int> {
+    package static func json(in range: Range<Int>, of body: [UInt8]) throws(Problem) -> Range<Int> {
         let start: Int = range.lowerBound
         if range.count >= 2, body[start] == UInt8(ascii: "{"), body[start + 1] != 0 { return range }
         if isWide(body[range]) {
@@ -174,6 +174,18 @@ extension Query {
             )
         }
         return time
+    }
+
+    /// The parameter `limit`: the most entries of a list.
+    package func limit(atMost greatest: Int) throws(Problem) -> Int? {
+        guard let text = try single("limit") else { return nil }
+        guard let limit = Int(digits: text), (1...greatest).contains(limit) else {
+            throw .invalidRequest(
+                field: "limit",
+                reason: "limit must be a whole number from 1 to \(greatest)."
+            )
+        }
+        return limit
     }
 
     /// The parameter `wait`: how long the request may wait for news.

@@ -122,7 +122,7 @@ package struct ConsumerDeletion: Equatable, Sendable {
     package let discarded: Int
     /// Those of them that it has taken; a running worker gets only the others.
     package let leased: Int
-    /// Durable messages that it has not had, and that go on waiting for a first reader.
+    /// Messages that it has not had, and that go on waiting for a first reader.
     package let kept: Int
     /// Stored messages that it has passed, and that a new consumer of its name would get.
     package let repeated: Int

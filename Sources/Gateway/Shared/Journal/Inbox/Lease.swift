@@ -38,7 +38,12 @@ extension JournalOperation {
                 room: Amount(messages: limit, bytes: payloadBytes),
                 ends: journal.state.clock.after(duration)
             )
-            return .leased(try leasing.run(withTransient: transient, in: &journal))
+            let missed: UInt64 =
+                known == nil && start == .oldest
+                ? try journal.unreadLoss(for: journal.state.consumers[index]) : 0
+            var lease: Lease = try leasing.run(withTransient: transient, in: &journal)
+            lease.lost += missed
+            return .leased(lease)
         }
     }
 

@@ -2,8 +2,8 @@
 
 /// Decides which messages the inbox keeps (docs/api/delivery.md, "What the inbox keeps").
 ///
-/// A message is *owed* while a consumer has not acknowledged it, and a durable one also while no
-/// reader has fetched it. Owed messages are the *backlog*; of the others only the recent ones stay.
+/// A message is *owed* while a consumer has not acknowledged it, or no reader has fetched it. Owed
+/// messages are the *backlog*; of the others only the recent ones stay.
 /// Each deletion keeps the rule of docs/operate/journal.md, "When a durable message is deleted".
 extension JournalOperation {
     /// Goes on to review the segments after a consumer was deleted; false once all are reviewed.
@@ -21,9 +21,9 @@ package struct Backlog: Equatable, Sendable {
     package internal(set) var durable: Amount = .zero
     /// Other messages, which make room for newer ones.
     package internal(set) var others: Amount = .zero
-    /// Durable messages that no reader has fetched.
+    /// Messages that wait for their first reader.
     package internal(set) var unread: Int = 0
-    /// Durable messages that were deleted before a reader had fetched them.
+    /// Messages that were deleted before a reader had fetched them.
     package internal(set) var unreadLost: UInt64 = 0
     /// The journal's time of the last such deletion.
     var unreadLostAt: Int64?
@@ -91,7 +91,7 @@ extension JournalTransaction {
             size: new.amount.bytes,
             topic: new.head.topic,
             isDurable: new.isDurable,
-            unread: new.isDurable && !wasFetched ? new.amount.messages : 0,
+            unread: new.awaitsReader && !wasFetched ? new.amount.messages : 0,
             hold: .durable
         )
         for index in state.consumers.indices where state.consumers[index].wants(segment.topic) {

@@ -17,7 +17,7 @@ struct Segment: Equatable {
         /// No reader needs them, and they are durable. They are deleted in the order of `place`, so
         /// that a reader of old messages can ask for its last pages again.
         case fetched(place: Int64)
-        /// A consumer has not acknowledged them, and they are not durable.
+        /// They are not durable, and are not acknowledged or not fetched.
         case owed
         /// They are durable, and are not acknowledged or not fetched.
         case durable
@@ -31,7 +31,7 @@ struct Segment: Equatable {
     var size: Int
     let topic: String?
     let isDurable: Bool
-    /// How many of the last messages are durable, and were fetched by no reader.
+    /// How many of the last messages wait for their first reader.
     var unread: Int
     var hold: Hold
 
@@ -109,6 +109,12 @@ struct NewSegment {
     }
 
     var last: UInt64 { first + UInt64(amount.messages) - 1 }
+
+    /// Whether the messages stay until they are read.
+    ///
+    /// Packets do not: no sender was told that they have arrived, and a cluster of other programs
+    /// gossips them all day, with no reader here.
+    var awaitsReader: Bool { isDurable || head.carrier != "packet" }
 
     /// The column `payload`; a single payload has no length, as in the formats before 4.
     var payloads: [UInt8] { packed.isEmpty ? head.payload : packed }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Durable messages that no reader has fetched, counted for each topic in the table `unread`.
+/// Messages that wait for their first reader, counted for each topic in the table `unread`.
 ///
 /// `GatewayMessages/Inbox/FetchedMessages` reports what readers get; a lease counts as a fetch too.
 extension JournalOperation {
@@ -38,7 +38,7 @@ extension JournalOperation {
     }
 }
 
-/// The durable messages that no reader has fetched.
+/// The messages that wait for their first reader.
 package struct UnreadMessages: Equatable, Sendable {
     package struct Topic: Equatable, Sendable {
         /// `nil` for the messages without a topic.
@@ -86,17 +86,31 @@ extension JournalTransaction {
             count += try row?.count(0) ?? 0
         }
         // A consumer that began with the next message has passed the unread ones before it.
-        try connection.scan(
-            Segment.select + " WHERE hold = ? AND unread > 0 ORDER BY last",
-            [Segment.Hold.durable.stored]
-        ) { row throws(StorageFailure) in
-            let segment = try Segment(row)
-            if consumer.wants(segment.topic) {
-                count -= max(0, segment.unread - segment.count(from: consumer.next))
+        for hold in [Segment.Hold.durable, .owed] {
+            try connection.scan(
+                Segment.select + " WHERE hold = ? AND unread > 0 ORDER BY last",
+                [hold.stored]
+            ) { row throws(StorageFailure) in
+                let segment = try Segment(row)
+                if consumer.wants(segment.topic) {
+                    count -= max(0, segment.unread - segment.count(from: consumer.next))
+                }
+                return segment.last < consumer.next
             }
-            return segment.last < consumer.next
         }
         return count
+    }
+
+    /// The messages that were deleted unread, if a topic of a new consumer has had no reader since.
+    func unreadLoss(for consumer: Consumer) throws(StorageFailure) -> UInt64 {
+        guard let time = state.backlog.unreadLostAt else { return 0 }
+        var isConcerned = false
+        try connection.scan("SELECT topic FROM unread WHERE since <= ?", [.integer(time)]) {
+            row throws(StorageFailure) in
+            isConcerned = consumer.wants(try row.name(0))
+            return !isConcerned
+        }
+        return isConcerned ? state.backlog.unreadLost : 0
     }
 
     /// Notes that unread messages were deleted.

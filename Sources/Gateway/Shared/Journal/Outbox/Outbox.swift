@@ -146,6 +146,23 @@ extension JournalOperation {
         }
     }
 
+    /// Gives a `ttl` to the messages for a recipient that have none, unless they follow their key.
+    package static func limitWait(for recipient: String, to ttl: Duration) -> Self
+    where Answer == Void {
+        .writing { journal throws(StorageFailure) in
+            try journal.connection.run(
+                """
+                UPDATE outbox SET ends = ?
+                WHERE recipient = ? AND fate = 0 AND +ends = ? AND choice IS NULL
+                """,
+                [
+                    .integer(journal.state.clock.after(ttl)), .name(recipient),
+                    .integer(OutboxPost.never),
+                ]
+            )
+        }
+    }
+
     /// Ends the waiting of a recipient's oldest messages among `numbers`, at most `limit`, and
     /// returns them.
     ///
@@ -175,6 +192,8 @@ extension JournalOperation {
     }
 
     /// Returns how long until the first waiting message expires; `nil` if no message waits.
+    ///
+    /// It is millions of years if no message has a `ttl`.
     package static func timeToExpiry() -> Self where Answer == Duration? {
         .reading { journal throws(StorageFailure) in
             let row = try journal.connection.row(
@@ -236,7 +255,7 @@ extension JournalTransaction {
             parameters.add(count: post.size(for: recipient))
             parameters.add(name: recipient)
             parameters.add(name: post.message)
-            parameters.add(integer: state.clock.after(post.ttl))
+            parameters.add(integer: post.ttl.map(state.clock.after) ?? OutboxPost.never)
             parameters.add(integer: now)
             parameters.add(count: post.payload.count)
             let isRefused = refused.contains(recipient)

@@ -7,7 +7,8 @@ package struct OutboxPost: Equatable, Sendable {
     package let recipients: [String]
     /// The identifier that its copies share.
     package let message: String
-    package let ttl: Duration
+    /// `nil` if it waits for as long as its recipient may come back.
+    package let ttl: Duration?
     /// How the recipient was chosen, if the message may get another one (`FollowingMessage`).
     package let following: String?
     let checksum: UInt32
@@ -17,7 +18,7 @@ package struct OutboxPost: Equatable, Sendable {
         topic: String? = nil,
         to recipients: [String],
         as message: String,
-        ttl: Duration,
+        ttl: Duration?,
         following: String? = nil
     ) {
         self.following = following
@@ -28,6 +29,9 @@ package struct OutboxPost: Equatable, Sendable {
         self.ttl = ttl
         checksum = MessageChecksum(topic: topic).of(payload[...], seal: Seal.of(message: message))
     }
+
+    /// The column `ends` of a message without a `ttl`.
+    static let never: Int64 = .max
 
     /// Bytes that a copy counts for: its fields and 64 for the row.
     func size(for recipient: String) -> Int {

@@ -21,11 +21,13 @@ extension JournalOperation {
                 [.name(name), .count(max(0, limit))]
             )
             return try rows.map { row throws(StorageFailure) in
-                OutboxRecipient(
+                let ends: Int64 = try row.integer(4)
+                let left: Duration = .milliseconds(max(0, ends - journal.now))
+                return OutboxRecipient(
                     name: try row.name(0),
                     held: Amount(messages: try row.count(1), bytes: try row.count(2)),
                     age: .milliseconds(max(0, journal.now - (try row.integer(3)))),
-                    timeLeft: .milliseconds(max(0, try row.integer(4) - journal.now))
+                    timeLeft: ends == OutboxPost.never ? nil : left
                 )
             }
         }
@@ -38,8 +40,8 @@ package struct OutboxRecipient: Equatable, Sendable {
     package var held: Amount
     /// How long its oldest message has waited.
     package var age: Duration
-    /// How long until that message expires.
-    package var timeLeft: Duration
+    /// How long until that message expires; `nil` if it has no `ttl`.
+    package var timeLeft: Duration?
 }
 
 /// The name of a recipient, compared by its bytes as the tables do; `==` takes look-alikes for one.

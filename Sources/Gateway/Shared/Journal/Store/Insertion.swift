@@ -25,7 +25,7 @@ struct Insertion {
 }
 
 /// Binds the parameters of a statement in their order, without an array for each value.
-struct StatementParameters {
+package struct StatementParameters {
     private let statement: OpaquePointer
     private var index: Int32 = 0
     /// What is still free of the buffer for values.
@@ -39,22 +39,22 @@ struct StatementParameters {
         free = buffer
     }
 
-    mutating func addNull() { bind { sqlite3_bind_null($0, $1) } }
-    mutating func add(integer: Int64) { bind { sqlite3_bind_int64($0, $1, integer) } }
-    mutating func add(number: UInt64) { add(integer: Int64(bitPattern: number)) }
-    mutating func add(count: Int) { add(integer: Int64(count)) }
-    mutating func add(bytes: [UInt8]) { bytes.withUnsafeBytes { add(blob: $0) } }
+    package mutating func addNull() { bind { sqlite3_bind_null($0, $1) } }
+    package mutating func add(integer: Int64) { bind { sqlite3_bind_int64($0, $1, integer) } }
+    package mutating func add(number: UInt64) { add(integer: Int64(bitPattern: number)) }
+    package mutating func add(count: Int) { add(integer: Int64(count)) }
+    package mutating func add(bytes: [UInt8]) { bytes.withUnsafeBytes { add(blob: $0) } }
 
-    mutating func add(optional integer: Int64?) {
+    package mutating func add(optional integer: Int64?) {
         if let integer { add(integer: integer) } else { addNull() }
     }
 
-    mutating func add(name: String?) {
+    package mutating func add(name: String?) {
         guard var name else { return addNull() }
         name.withUTF8 { add(blob: UnsafeRawBufferPointer($0)) }
     }
 
-    mutating func add(blob: UnsafeRawBufferPointer) {
+    package mutating func add(blob: UnsafeRawBufferPointer) {
         guard !blob.isEmpty, blob.count <= free.count, let copy = free.baseAddress else {
             return bind { csqlite_bind_blob($0, $1, blob.baseAddress, UInt64(blob.count)) }
         }

@@ -48,7 +48,7 @@ package enum JournalCheck {
     /// Even a reader would create the log and its index, or write to the index.
     private static func uri(of path: String) -> String {
         let hasLog: Bool = access(path + "-wal", F_OK) == 0
-        let name: String = path.utf8.map { "%" + UInt16($0).hexadecimal(digits: 2) }.joined()
+        let name: String = PercentEncoding.encode(path)
         return "file:\(name)?" + (hasLog ? "readonly_shm=1" : "immutable=1")
     }
 }

@@ -8,7 +8,7 @@ import Synchronization
 /// A connection to SQLite, with the statements that were prepared on it, by their text.
 ///
 /// The rest of the journal calls SQLite through this class alone. One thread uses it at a time.
-final class Connection {
+package final class Connection {
     /// SQLite's statistics of its memory take a lock for each allocation, a tenth of its work.
     private static let setUp: Int32 = csqlite_stop_memory_statistics()
 
@@ -60,7 +60,7 @@ final class Connection {
     var changes: Int { Int(sqlite3_changes64(handle)) }
 
     /// The same for all statements since the connection was opened.
-    var totalChanges: Int { Int(sqlite3_total_changes64(handle)) }
+    package var totalChanges: Int { Int(sqlite3_total_changes64(handle)) }
 
     /// The instructions of SQLite's virtual machine that all statements have taken: how much work
     /// they were, on any machine.
@@ -82,12 +82,14 @@ final class Connection {
     }
 
     /// Runs a statement that returns no rows.
-    func run(_ sql: String, _ values: [StoredValue] = []) throws(StorageFailure) {
+    package func run(_ sql: String, _ values: [StoredValue] = []) throws(StorageFailure) {
         try each(sql, values) { _ in true }
     }
 
     /// The same without an array for each value.
-    func run(_ sql: String, bind: (inout StatementParameters) -> Void) throws(StorageFailure) {
+    package func run(_ sql: String, bind: (inout StatementParameters) -> Void)
+        throws(StorageFailure)
+    {
         let statement = try prepared(sql)
         let code = withUnsafeTemporaryAllocation(byteCount: 1_024, alignment: 1) { buffer in
             var parameters = StatementParameters(of: statement, buffer: buffer)
@@ -146,7 +148,9 @@ final class Connection {
     }
 
     /// Returns the first row of a query, if there is one.
-    func row(_ sql: String, _ values: [StoredValue] = []) throws(StorageFailure) -> StoredRow? {
+    package func row(_ sql: String, _ values: [StoredValue] = []) throws(StorageFailure)
+        -> StoredRow?
+    {
         var found: StoredRow?
         try each(sql, values) { row in
             found = row
@@ -156,7 +160,7 @@ final class Connection {
     }
 
     /// The pages that deleted data has left; the file never shrinks.
-    var freePages: Int {
+    package var freePages: Int {
         get throws(StorageFailure) { try row("PRAGMA freelist_count")?.count(0) ?? 0 }
     }
 
@@ -172,7 +176,7 @@ final class Connection {
     }
 
     /// The same without a copy of each row, for queries that return thousands.
-    func scan(
+    package func scan(
         _ sql: String,
         _ values: [StoredValue] = [],
         _ body: (CurrentRow) throws(StorageFailure) -> Bool
@@ -293,21 +297,21 @@ extension StoredValue {
 }
 
 /// One row of a query's result; columns are read by their index.
-struct StoredRow: Equatable {
+package struct StoredRow: Equatable {
     let values: [StoredValue]
 
-    func integer(_ column: Int) throws(StorageFailure) -> Int64 {
+    package func integer(_ column: Int) throws(StorageFailure) -> Int64 {
         guard case .integer(let number) = values[column] else { throw wrong(column) }
         return number
     }
 
-    func count(_ column: Int) throws(StorageFailure) -> Int { Int(try integer(column)) }
+    package func count(_ column: Int) throws(StorageFailure) -> Int { Int(try integer(column)) }
 
     func number(_ column: Int) throws(StorageFailure) -> UInt64 {
         UInt64(bitPattern: try integer(column))
     }
 
-    func bytes(_ column: Int) throws(StorageFailure) -> [UInt8] {
+    package func bytes(_ column: Int) throws(StorageFailure) -> [UInt8] {
         guard case .bytes(let bytes) = values[column] else { throw wrong(column) }
         return bytes
     }
@@ -343,21 +347,25 @@ struct StoredRow: Equatable {
 /// One value of a row, or of a statement's parameters.
 ///
 /// Names are stored as bytes, because the name of a peer may contain any byte, NUL too.
-enum StoredValue: Equatable {
+package enum StoredValue: Equatable {
     case null
     case integer(Int64)
     case bytes([UInt8])
     /// Only PRAGMA statements return it.
     case text(String)
 
-    static func number(_ number: UInt64) -> StoredValue { .integer(Int64(bitPattern: number)) }
-    static func number(_ number: UInt64?) -> StoredValue { number.map { .number($0) } ?? .null }
+    package static func number(_ number: UInt64) -> StoredValue {
+        .integer(Int64(bitPattern: number))
+    }
+    package static func number(_ number: UInt64?) -> StoredValue {
+        number.map { .number($0) } ?? .null
+    }
 
-    static func time(_ value: Int64?) -> StoredValue { value.map { .integer($0) } ?? .null }
+    package static func time(_ value: Int64?) -> StoredValue { value.map { .integer($0) } ?? .null }
 
-    static func count(_ number: Int) -> StoredValue { .integer(Int64(number)) }
-    static func name(_ name: String) -> StoredValue { .bytes(Array(name.utf8)) }
-    static func name(_ name: String?) -> StoredValue { name.map { .name($0) } ?? .null }
+    package static func count(_ number: Int) -> StoredValue { .integer(Int64(number)) }
+    package static func name(_ name: String) -> StoredValue { .bytes(Array(name.utf8)) }
+    package static func name(_ name: String?) -> StoredValue { name.map { .name($0) } ?? .null }
 }
 
 /// Hashed by its length, since hashing all of it takes as long as a short query.

@@ -233,9 +233,9 @@ enum Schema {
         ALTER TABLE state RENAME COLUMN ping_deleted TO transient_deleted;
         ALTER TABLE consumer RENAME COLUMN pings TO transient;
         ALTER TABLE lease RENAME COLUMN pings TO transient;
-        """ + JobRow.tables,
+        """ + JobSchema.tables,
         // Gives jobs checksums, attributes and histories, and queues settings.
-        JobRow.contentColumns,
+        JobSchema.contentColumns,
         // Gives messages checksums, which earlier ones lack. Records of jobs get further fields.
         """
         ALTER TABLE inbox ADD COLUMN checksums BLOB NOT NULL DEFAULT x'';
@@ -243,9 +243,11 @@ enum Schema {
         ALTER TABLE outbox ADD COLUMN checksum INTEGER NOT NULL DEFAULT -1;
         """,
         // Lets one row stand for a series of jobs.
-        JobRow.seriesColumns,
+        JobSchema.seriesColumns,
         // Ties checksums to their rows, and gives one to each other table with long values.
         Seal.columns,
+        // Appends single jobs with a key.
+        JobSchema.appendedTables,
     ]
 
     /// Brings the tables to this program's version, in the caller's transaction.

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import JobQueue
 import Wire
 
 /// Ties a stored checksum to the number of the message or job that it guards.
@@ -14,7 +13,7 @@ import Wire
 /// Rows of format 9 and earlier have no seal. They show that by 0 in the column `sealed`, or by
 /// NULL in the column `checksum`. SQLite keeps 0, 1 and NULL in a row's header, beside the key
 /// (sqlite.org/fileformat.html#record_format). So no damaged page turns a check off.
-enum Seal {
+package enum Seal {
     /// Format 10.
     static let columns: String = """
         ALTER TABLE inbox ADD COLUMN sealed INTEGER NOT NULL DEFAULT 0;
@@ -29,19 +28,19 @@ enum Seal {
         """
 
     /// In a column `checksum` without a seal: the row is older than that column.
-    static let missingChecksum: Int64 = -1
+    package static let missingChecksum: Int64 = -1
 
     /// 2^64 divided by the golden ratio, which spreads neighbouring numbers far apart.
     private static let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
 
     /// Whether a row's column `checksum` has one; `seal` is 0 for a row without a seal.
-    static func isChecksum(_ stored: Int64, seal: UInt32) -> Bool {
+    package static func isChecksum(_ stored: Int64, seal: UInt32) -> Bool {
         seal != 0 || stored != missingChecksum
     }
 
     static func of(_ number: UInt64) -> UInt32 { UInt32((number &* factor) >> 32) | 1 }
 
-    static func of(job id: Job.ID) -> UInt32 {
+    package static func of(job id: UInt128) -> UInt32 {
         of(UInt64(id >> 64) &* factor &+ UInt64(truncatingIfNeeded: id))
     }
 

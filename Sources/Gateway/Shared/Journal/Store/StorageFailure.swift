@@ -3,7 +3,7 @@
 import Glibc
 
 /// SQLite's error for one statement.
-struct StorageFailure: Error, Equatable {
+package struct StorageFailure: Error, Equatable {
     /// The extended result code (sqlite.org/rescode.html).
     let code: Int32
     let words: String
@@ -11,11 +11,11 @@ struct StorageFailure: Error, Equatable {
     var errno: Int32 = 0
 
     /// The file holds a row that the journal cannot have written.
-    static func malformed(_ words: String) -> StorageFailure {
+    package static func malformed(_ words: String) -> StorageFailure {
         StorageFailure(code: 11, words: words)
     }
 
-    static func wrongKind(in column: Int) -> StorageFailure {
+    package static func wrongKind(in column: Int) -> StorageFailure {
         .malformed("a row has a value of the wrong kind in column \(column)")
     }
 

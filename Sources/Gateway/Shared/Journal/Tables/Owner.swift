@@ -38,6 +38,38 @@ package enum JournalOwner {
         else { return nil }
         return try? row.name(0)
     }
+
+    /// The other members that the journal knows; none without a readable journal.
+    ///
+    /// As for `name(in:)`, this process must not have the journal open.
+    package static func cluster(in directory: String) -> RememberedCluster {
+        let path: String = JournalFile.path(in: directory)
+        var cluster = RememberedCluster()
+        guard (try? JournalFile.exists(at: path)) == true,
+            let reader = try? Connection(path: path, busyMilliseconds: 1_000, isReadOnly: true)
+        else { return cluster }
+        // The first formats have only the table `member`, without states and metadata.
+        try? reader.scan("SELECT name, seen FROM member") { row throws(StorageFailure) in
+            cluster.members[try row.name(0)] = (try row.integer(1) < 0 ? "left" : "alive", [])
+            return true
+        }
+        try? reader.scan("SELECT name, state, metadata FROM former_member") {
+            row throws(StorageFailure) in
+            cluster.members[try row.name(0)] = (try row.name(1), try row.bytes(2))
+            return true
+        }
+        let join = try? reader.row("SELECT 1 FROM history WHERE type = 'member-join' LIMIT 1")
+        cluster.hasHadMembers = !cluster.members.isEmpty || join != nil
+        return cluster
+    }
+}
+
+/// What a journal knows of the other members.
+package struct RememberedCluster: Sendable {
+    /// By name; `state` is that of `StoredMember`.
+    package fileprivate(set) var members: [String: (state: String, metadata: [UInt8])] = [:]
+    /// Also true if all of them have been forgotten.
+    package fileprivate(set) var hasHadMembers: Bool = false
 }
 
 /// The messages of a journal that are not finished.
@@ -55,7 +87,7 @@ package struct Takeover: Equatable, Sendable {
     package enum Kind: String, Sendable {
         /// The journal was another member's: the node is a clone, or was renamed.
         case otherMember = "other-member"
-        /// The journal is a file of `GET /backup`.
+        /// The journal is a file of `POST /backup`.
         case backup
         /// The files were copied, or moved to another disk.
         case copy

@@ -173,7 +173,7 @@ extension JournalTransaction {
 }
 
 /// The place of a message in the stream of a peer, by which a repeated message is recognised.
-package struct StreamPosition: Equatable, Sendable {
+package struct StreamPosition: Hashable, Sendable {
     package var peer: String
     package var stream: SenderStream
     /// Grows from message to message of the stream; it may skip numbers.

@@ -9,7 +9,7 @@ package struct HostEntry: Codable, Equatable, Sendable {
     package var isWanted: Bool = true
     /// `nil` without a certificate of the present CA.
     package var certificate: CertificateSummary?
-    /// When the gateway wants that certificate replaced; 0.5.0 does not say.
+    /// When the gateway wants that certificate replaced.
     package var renewal: Int64?
     package var history = OrderHistory()
     /// True if the gateway can resume an order that it has finalized.

@@ -4,7 +4,7 @@ import JSONText
 
 /// Why an order has brought no certificate.
 package struct OrderFailure: Error, Codable, Equatable, Sendable {
-    /// The cause decides about the pause and the advice; 0.5.0 could not read a further one.
+    /// The cause decides about the pause and the advice; 0.9.0 could not read a further one.
     package enum Cause: String, Codable, Sendable {
         /// The CA has not got the answer to its challenge.
         case validation

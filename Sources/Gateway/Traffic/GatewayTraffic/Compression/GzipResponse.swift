@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import DequeModule
+import Determinism
 import HTTP1
 import HTTPServer
 import Reactor
@@ -13,7 +14,7 @@ final class GzipResponse: ClientListener, ClientWrapper {
         case broken
     }
 
-    /// Bytes that are compressed in one step, in about a millisecond.
+    /// Bytes that are compressed in one step, in about a quarter of a millisecond.
     fileprivate static let stepBytes: Int = 32 << 10
 
     private let wish: GzipWish
@@ -25,6 +26,9 @@ final class GzipResponse: ClientListener, ClientWrapper {
     /// The content that waits for its step, and its end.
     private var backlog: Deque<ArraySlice<UInt8>> = []
     private var ending: Ending?
+    /// A short response that waits for its step, and has no encoder yet.
+    private var whole: (head: Head, content: [UInt8])?
+    private var charge = ResponseMemory.Charge()
     /// For each step whose output the client has not taken: its bytes after and before.
     private var untaken: Deque<(compressed: Int, plain: Int)> = []
     fileprivate var isQueued: Bool = false
@@ -56,7 +60,7 @@ final class GzipResponse: ClientListener, ClientWrapper {
     func clientIsOverdue() { request.clientIsOverdue() }
 
     func clientLeft(_ departure: ClientDeparture) {
-        (client, encoder, backlog) = (nil, nil, [])
+        (client, encoder, backlog, whole) = (nil, nil, [], nil)
         request.clientLeft(departure)
     }
 
@@ -74,16 +78,24 @@ final class GzipResponse: ClientListener, ClientWrapper {
 
     // MARK: Towards the visitor
 
-    /// No content passes within the kernel, in either direction.
-    var takesDirectContent: Bool { false }
-    var directSocket: Int32? { nil }
+    var takesDirectContent: Bool { encoder == nil && client?.takesDirectContent == true }
+    var directSocket: Int32? { encoder == nil ? client?.directSocket : nil }
 
     func respond(_ head: Head, content: borrowing Span<UInt8>) {
+        guard content.count >= GzipWish.leastBytes, GzipWish.hasText(head.fields),
+            !ResponseMemory.shared.isScarce, !GzipQueue.of(loop).admits(content.count, at: loop.now)
+        else { return respondNow(head, content: content) }
+        whole = (head, Array(content))
+        charge.set(content.count)
+        GzipQueue.of(loop).add(self)
+    }
+
+    private func respondNow(_ head: Head, content: borrowing Span<UInt8>) {
         var head: Head = head
         guard prepare(&head, length: content.count), let encoder = encoder.take() else {
             return takeClient()?.respond(head, content: content) ?? ()
         }
-        let compressed: [UInt8] = encoder.gzip.compress(Array(content)[...], .finish)
+        let compressed: [UInt8] = encoder.gzip.compress(content, .finish)
         takeClient()?.respond(head, content: compressed.span)
     }
 
@@ -129,6 +141,8 @@ final class GzipResponse: ClientListener, ClientWrapper {
     ///
     /// The end of the backlog is flushed, so that no part of a stream waits for the next one.
     fileprivate func step() -> Bool {
+        if let (head, content) = whole.take() { respondNow(head, content: content.span) }
+        charge.set(0)
         guard let gzip = encoder?.gzip else { return false }
         var content: [UInt8] = []
         while content.count < Self.stepBytes, let piece = backlog.popFirst() {
@@ -139,7 +153,7 @@ final class GzipResponse: ClientListener, ClientWrapper {
         // Without gzip's trailer, the client sees that a response has broken off.
         let isWhole: Bool = if case .whole = ending { true } else { false }
         let output = gzip.compress(
-            content[...],
+            content.span,
             !backlog.isEmpty ? .none : isWhole ? .finish : .sync
         )
         untaken.append((output.count, content.count))
@@ -157,23 +171,34 @@ private final class GzipQueue: LoopGuest {
     final class Encoder {
         let gzip: GzipEncoder
         private let queue: GzipQueue
+        private var charge = ResponseMemory.Charge()
 
         fileprivate init(_ gzip: GzipEncoder, of queue: GzipQueue) {
             self.gzip = gzip
             self.queue = queue
             queue.encoders += 1
+            charge.set(GzipEncoder.bytes)
         }
 
-        deinit { queue.encoders -= 1 }
+        deinit {
+            queue.encoders -= 1
+            if queue.spares.count < GzipQueue.spareLimit { queue.spares.append(gzip) }
+        }
     }
 
     private static let stepsPerTurn: Int = 2
     /// Further responses pass as they are.
     private static let encoderLimit: Int = 256
 
+    /// New memory for each response would take longer than its compression.
+    private static let spareLimit: Int = 4
+
+    private var spares: [GzipEncoder] = []
     private var waiting: Deque<GzipResponse> = []
     private var encoders: Int = 0
     private var isScheduled: Bool = false
+    /// The latest turn of the loop, and the bytes that it has compressed without the queue.
+    private var turn: (time: Instant, bytes: Int) = (.origin, 0)
 
     static func of(_ loop: EventLoop) -> GzipQueue {
         if let queue = loop.guest(GzipQueue.self) { return queue }
@@ -183,7 +208,17 @@ private final class GzipQueue: LoopGuest {
     }
 
     func makeEncoder() -> Encoder? {
-        encoders < Self.encoderLimit ? GzipEncoder().map { Encoder($0, of: self) } : nil
+        guard encoders < Self.encoderLimit, !ResponseMemory.shared.isScarce else { return nil }
+        let spare: GzipEncoder? = spares.popLast()
+        spare?.reset()
+        return Encoder(spare ?? GzipEncoder(), of: self)
+    }
+
+    /// Whether a short response may be compressed at once.
+    func admits(_ bytes: Int, at now: Instant) -> Bool {
+        if turn.time != now { turn = (now, 0) }
+        defer { turn.bytes += bytes }
+        return turn.bytes < Self.stepsPerTurn * GzipResponse.stepBytes
     }
 
     func add(_ response: GzipResponse) {

@@ -10,7 +10,7 @@ import Reactor
 /// sendfile(2) spares the two copies that take most of a download's CPU time, but has no form that
 /// refuses to wait. So a disk thread first *loads* a stretch into the kernel's cache, and the loop
 /// sends only from there, and only at once: the kernel drops what was read last after all else.
-struct FileBody {
+struct FileBody: Sendable {
     /// From this many bytes on, sendfile is worth the ways to a disk thread.
     private static let leastDirectBytes: Int = 1 << 20
     /// Bytes of a stretch; they grow while the client keeps up.
@@ -23,18 +23,30 @@ struct FileBody {
     private static let bytesPerTurn: Int = 2 << 20
 
     let file: OpenFile
+    let version: FileVersion
     private(set) var rest: Range<Int>
-    /// Whether sendfile may be used.
-    private(set) var isDirect: Bool
+    private var maySendfile: Bool
     private var loadedEnd: Int = 0
     private var loadedUntil: Instant = .origin
     private var stretch: Int = Self.stretchBytes.lowerBound
     private var isFast: Bool = false
 
-    init(_ range: Range<Int>, of file: OpenFile) {
+    init(_ range: Range<Int>, of file: OpenFile, _ version: FileVersion) {
         self.file = file
+        self.version = version
         rest = range
-        isDirect = file.system.isLocal && range.count >= Self.leastDirectBytes
+        maySendfile = file.system.isLocal && range.count >= Self.leastDirectBytes
+    }
+
+    /// Whether sendfile may be used; the last byte waits until the file is seen to be unchanged.
+    var isDirect: Bool { maySendfile && rest.count > 1 }
+
+    /// False once the file was written to; ask after each read.
+    ///
+    /// Waits for a disk that is not local.
+    var isUnchanged: Bool {
+        let status = withExtendedLifetime(file) { try? cfiles_status(at: file.number) }
+        return status.map(version.describes) == true
     }
 
     mutating func advance(by count: Int) { rest = rest.dropFirst(count) }
@@ -55,7 +67,7 @@ struct FileBody {
 
     /// After a failure, ordinary reads find out whether the file or only sendfile is at fault.
     mutating func noteLoaded(_ count: Int, at now: Instant) {
-        isDirect = count > 0
+        maySendfile = count > 0
         loadedEnd = rest.lowerBound + count
         loadedUntil = now + Self.stretchTime
     }
@@ -68,7 +80,7 @@ struct FileBody {
             let size = socklen_t(MemoryLayout<Int32>.size)
             setsockopt(socket, Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, &standard, size)
         }
-        let wanted: Int = min(loadedEnd - rest.lowerBound, Self.bytesPerTurn)
+        let wanted: Int = min(loadedEnd - rest.lowerBound, rest.count - 1, Self.bytesPerTurn)
         let count: Int = max(0, cfiles_send(file.number, wanted, rest.lowerBound, socket))
         advance(by: count)
         return (count, count == wanted)

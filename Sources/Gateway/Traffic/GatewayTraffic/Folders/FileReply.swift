@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTP1
+import Reactor
 import TextForms
 
 /// What tells one version of a file from another.
@@ -8,28 +9,38 @@ struct FileVersion: Hashable, Sendable {
     let size: Int
     /// In seconds since 1970.
     let modified: Int64
-    /// A hash of the size, the exact time, and the path without links.
+    let nanoseconds: Int64
+    /// A hash of the size, the exact time, the path without links, and perhaps the content.
     ///
     /// A switched link changes the path. Unlike an inode, it is the same on all hosts.
     let digest: UInt64
-
-    /// The latest time that a date of HTTP can state.
-    static let lastSecond: Int64 = 253_402_300_799
 }
 
 /// The values of `ETag` and `Last-Modified`.
 struct FileValidators: Sendable {
     let tag: String
-    let date: String
+    /// `nil` for a time that cannot be the file's own, and for a future one (RFC 9110 §8.8.2.1).
+    let date: String?
+
+    /// The year 2000.
+    ///
+    /// Builds give files a fixed time before it, and a browser would then use them
+    /// for a tenth of that age without asking (RFC 9111 §4.2.2).
+    private static let firstSecond: Int64 = 946_684_800
 
     init(_ version: FileVersion) {
         tag = "\"\(version.digest.hexadecimal(digits: 16))\""
-        date = HTTPDate(secondsSince1970: version.modified).text
+        let isCredible: Bool =
+            Self.firstSecond <= version.modified && version.modified <= UnixTime.now.seconds
+        date = isCredible ? HTTPDate(secondsSince1970: version.modified).text : nil
     }
 }
 
 /// A folder's response to a request: its head, and which bytes follow.
 struct FileReply {
+    /// The field by which a gateway knows that the content is not what the path names.
+    static let fallbackMark: String = "Pingd-Fallback"
+
     let head: Head
     /// A part of the file or of `text`; empty for HEAD.
     let range: Range<Int>
@@ -51,6 +62,15 @@ struct FileReply {
         self.init(head, request.method == .head ? 0..<0 : text.indices, text: text)
     }
 
+    /// A 404 with the folder's own page, to which no condition and no range applies.
+    init(missing request: Head, _ page: FileVersion, type: String) {
+        let fields: HeaderFields = [
+            "Content-Type": type, "Cache-Control": "no-cache", Self.fallbackMark: "1",
+        ]
+        let head = Head(.notFound, fields: fields, length: page.size)
+        self.init(head, 0..<(request.method == .head ? 0 : page.size))
+    }
+
     /// Leads from a folder's name to its last slash, at the path that the client sees.
     init(redirecting request: Head) {
         let path: String = (request.fields[.forwardedPrefix] ?? "") + request.path
@@ -60,11 +80,13 @@ struct FileReply {
 
     /// Responds with a file, as far as the request's conditions and range allow (RFC 9110 §13.2.2).
     ///
-    /// The fallback has no date and is validated each time, or browsers would miss a deploy.
+    /// A page is validated each time, or browsers would miss a deploy. The fallback has no date,
+    /// since a file may take its place.
     init(
         _ version: FileVersion,
         _ validators: FileValidators,
         type: String,
+        coding: String?,
         isFallback: Bool,
         to request: Head
     ) {
@@ -76,11 +98,13 @@ struct FileReply {
         var fields = HeaderFields()
         fields.reserve(256, fields: 7)
         fields.append(.etag, validators.tag)
+        if isFallback || type == MediaType.html { fields.append(.cacheControl, "no-cache") }
         if isFallback {
-            fields.append(.cacheControl, "no-cache")
-        } else {
-            fields.append(.lastModified, validators.date)
+            fields.append(Self.fallbackMark, "1")
+        } else if let date = validators.date {
+            fields.append(.lastModified, date)
         }
+        if coding != nil { fields.append(.vary, "Accept-Encoding") }
         guard !conditions.isKnown else {
             self.init(Head(.notModified, fields: fields), 0..<0)
             return
@@ -97,21 +121,15 @@ struct FileReply {
         }
         let content: Range<Int> = part ?? 0..<version.size
         fields.append(.contentType, type)
-        fields.append(.acceptRanges, "bytes")
+        if let coding {
+            fields.append(.contentEncoding, coding)
+        } else {
+            fields.append(.acceptRanges, "bytes")
+        }
         // A gateway would copy the file to its own disk for each slow visitor.
         if content.count > TransportLimits.shortBytes { fields.append("X-Accel-Buffering", "no") }
         let head = Head(part == nil ? .ok : HTTPStatus(206), fields: fields, length: content.count)
         self.init(head, request.method == .head ? 0..<0 : content)
-    }
-
-    /// Whether a missing file's request is for a page, and not for a script or a picture.
-    static func wantsPage(_ request: Head, at path: FolderPath) -> Bool {
-        guard !path.isWellKnown else { return false }
-        if request.fields.elements(of: .accept).contains(where: { $0.hasPrefix("text/html") }) {
-            return true
-        }
-        let destination: String = request.fields[.secFetchDest] ?? "empty"
-        return (path.isIndex || path.suffix == nil) && ["empty", "document"].contains(destination)
     }
 }
 

@@ -10,17 +10,10 @@ import Synchronization
 
 /// The folder of an instance with a `file:` address, which stands in the place of an application.
 ///
-/// Each search on a disk thread opens the folder anew, and leaves it to the loops for a moment. So
-/// a switched link counts soon, and at once for a file that the former version lacks or has lost.
+/// Each search on a disk thread follows the folder's path anew, and leaves its end to the loops for
+/// a moment. So a switched link counts soon, and at once for a file that was not asked for lately.
 final class Folder: Sendable {
-    enum Outcome: Sendable {
-        case file(FoundFile, FolderPath)
-        /// The path names a folder, and lacks the last slash.
-        case redirect
-        case status(HTTPStatus)
-        /// Another instance may have more luck.
-        case failed(UpstreamError)
-    }
+    typealias Outcome = FolderSearch.Outcome
 
     /// How long loops use a root.
     private static let rootTime: Duration = .milliseconds(500)
@@ -33,7 +26,7 @@ final class Folder: Sendable {
     /// The latest file for which a client got 403, and when that is forgotten.
     private let denial = Mutex<(path: FolderPath, end: Instant)?>(nil)
 
-    init(at path: String, fallback: FolderPath?, on threads: DiskThreads) {
+    init(at path: String, fallback: FolderPath?, on threads: BlockingPool) {
         disk = FolderDisk(threads: threads, path: path)
         self.fallback = fallback
     }
@@ -42,33 +35,50 @@ final class Folder: Sendable {
     var deniedFile: String? { denial.withLock { $0?.path }.map { "\(disk.path)/\($0.text)" } }
 
     /// Never waits for a disk; `nil` leaves the decision to `find`.
-    func findCached(_ path: FolderPath, at now: Instant) -> FoundFile? {
-        let root: FolderRoot? = recent.withLock { $0.flatMap { now < $0.end ? $0.root : nil } }
-        return root?.findCached(path)
+    func findCached(_ search: FolderSearch, at now: Instant) -> Outcome? {
+        guard let root = root(at: now) else { return nil }
+        let outcome: Outcome? = search.outcome(fallback: fallback, mayWait: false) { path in
+            root.findCached(path.bytes).map { Self.outcome(of: $0, at: path) }
+        }
+        guard case .file(var file, let path, let role) = outcome else { return outcome }
+        guard let content = root.content(of: file) else { return nil }
+        file.content = content
+        return .file(file, path, role)
     }
 
-    /// Waits for the disk; `isPage` allows the fallback.
-    func find(_ path: FolderPath, isPage: Bool) -> Outcome {
-        let end: Instant = MonotonicClock.now + Self.rootTime
+    /// Waits for the disk.
+    func find(_ search: FolderSearch) -> Outcome {
         let root: FolderRoot
-        do throws(Errno) { root = try FolderRoot(disk) } catch {
+        do throws(Errno) { root = try currentRoot() } catch {
             return .failed(error.isShortage ? .overloaded : .unreachable(Self.reason(error)))
         }
-        keep(root.servesLoops ? (root, end) : nil) { ($0 ?? end) <= end }
-        let outcome: Outcome = Self.find(path, in: root)
-        if case .status(.forbidden) = outcome {
-            denial.withLock { $0 = (path, end + Self.denialTime) }
+        let found: Outcome? = search.outcome(fallback: fallback, mayWait: true) { path in
+            let outcome: Outcome = Self.find(path, in: root)
+            if case .status(.forbidden) = outcome {
+                denial.withLock { $0 = (path, MonotonicClock.now + Self.denialTime) }
+            }
+            return outcome
         }
-        guard case .status(.notFound) = outcome, isPage, let fallback else { return outcome }
-        let second: Outcome = Self.find(fallback, in: root)
-        if case .redirect = second { return outcome }
-        return second
+        return found ?? .missing
+    }
+
+    private func root(at now: Instant) -> FolderRoot? {
+        recent.withLock { $0.flatMap { now < $0.end ? $0.root : nil } }
+    }
+
+    private func currentRoot() throws(Errno) -> FolderRoot {
+        let now: Instant = MonotonicClock.now
+        if let known = root(at: now), known.isCurrent { return known }
+        let (root, end): (FolderRoot, Instant) = (try FolderRoot(disk), now + Self.rootTime)
+        keep(root.servesLoops ? (root, end) : nil) { ($0 ?? end) <= end }
+        return root
     }
 
     /// Waits for the disk; also closes an unused root, which would prevent an unmount.
     func check() -> CheckResult {
         let now: Instant = MonotonicClock.now
         keep(nil) { ($0 ?? now) <= now }
+        FileCache.shared.expire(at: now)
         var subject: String = "The folder \(disk.path)"
         do throws(Errno) {
             let root = try FolderRoot(disk)
@@ -85,8 +95,10 @@ final class Folder: Sendable {
                 return .failed(.unreadable, sentence)
             }
             subject = "The fallback in \(disk.path)"
-            if let fallback, case .folder = try root.find(fallback.bytes) {
-                throw Errno(code: EISDIR)
+            switch try fallback.map({ path throws(Errno) in try root.find(path.bytes) }) {
+            case .folder: throw Errno(code: EISDIR)
+            case .missing: throw Errno(code: ENOENT)
+            case .file, nil: break
             }
         } catch {
             let sentence: String = "\(subject) cannot be read: \(error)."
@@ -108,15 +120,20 @@ final class Folder: Sendable {
 
     private static func reason(_ error: Errno) -> String { "its folder cannot be read (\(error))" }
 
+    private static func outcome(of found: FolderRoot.Finding, at path: FolderPath) -> Outcome {
+        switch found {
+        case .file(let file): .file(file, path, .asked)
+        case .folder: .redirect
+        case .missing: .missing
+        }
+    }
+
     private static func find(_ path: FolderPath, in root: FolderRoot) -> Outcome {
         do throws(Errno) {
-            switch try root.find(path.bytes) {
-            case .file(let file): return .file(file, path)
-            case .folder: return path.isIndex ? .status(.notFound) : .redirect
-            }
+            return outcome(of: try root.find(path.bytes), at: path)
         } catch {
             switch error.code {
-            case ENOENT, ENOTDIR, ENAMETOOLONG, ELOOP, EINVAL, EILSEQ: return .status(.notFound)
+            case ENOENT, ENOTDIR, ENAMETOOLONG, ELOOP, EINVAL, EILSEQ: return .missing
             case EACCES, EPERM: return .status(.forbidden)
             default: return error.isShortage ? .failed(.overloaded) : .status(.internalServerError)
             }
@@ -127,44 +144,4 @@ final class Folder: Sendable {
 extension Errno {
     /// Whether the node lacks descriptors or memory, which says nothing about the folder.
     fileprivate var isShortage: Bool { [EMFILE, ENFILE, ENOMEM].contains(code) }
-}
-
-/// Checks again and again that a folder can be read, until this is released.
-final class FolderCheck: InstanceCheck {
-    private let task = Mutex<Task<Void, Never>?>(nil)
-    /// Whether a check waits for the disk; the next ones then time out without a job of their own.
-    private let isWaiting = Atomic<Bool>(false)
-
-    /// Begins the first check; `report` runs on another thread.
-    init(
-        _ folder: Folder,
-        _ times: CheckDefinition,
-        report: @escaping @Sendable (any InstanceCheck, CheckResult) -> Void
-    ) {
-        let rounds: Task<Void, Never> = Task { [weak self] in
-            while !Task.isCancelled {
-                let next: ContinuousClock.Instant = .now + times.interval
-                let result: CheckResult? = await Waiter.value(within: times.timeout) {
-                    self?.begin(folder, $0)
-                }
-                let late: CheckResult = .failed(.timeout, "The folder's disk does not respond.")
-                if let self { report(self, result ?? late) }
-                try? await Task.sleep(until: next)
-            }
-        }
-        task.withLock { $0 = rounds }
-    }
-
-    deinit { task.withLock { $0 }?.cancel() }
-
-    func doubt() {}
-
-    private func begin(_ folder: Folder, _ finish: @escaping @Sendable (CheckResult) -> Void) {
-        guard !isWaiting.exchange(true, ordering: .acquiringAndReleasing) else { return }
-        folder.disk.run(isUrgent: true) { [weak self] in
-            let result: CheckResult = folder.check()
-            self?.isWaiting.store(false, ordering: .releasing)
-            finish(result)
-        }
-    }
 }

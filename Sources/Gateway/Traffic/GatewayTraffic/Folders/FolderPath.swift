@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTP1
+import TextForms
 
 /// The file that a request's path names below a folder.
 ///
@@ -19,6 +20,7 @@ struct FolderPath: Equatable, Sendable {
     private static let dot = UInt8(ascii: ".")
     private static let unknown = UInt8(ascii: "?")
     private static let index = [UInt8]("index.html".utf8)
+    private static let html = [UInt8](".html".utf8)
     private static let wellKnown = [UInt8](".well-known".utf8)
 
     /// The names with one slash between two of them; never empty.
@@ -31,24 +33,18 @@ struct FolderPath: Equatable, Sendable {
 
     /// `path` is percent-encoded, and has no query.
     init(_ path: String) throws(Refusal) {
-        var input: String.UTF8View.Iterator = path.utf8.makeIterator()
-        guard input.next() == Self.slash else { throw .malformed }
+        guard path.utf8.first == Self.slash else { throw .malformed }
+        var input = PercentDecoder(Array(path.utf8))
         bytes.reserveCapacity(min(path.utf8.count, Self.limitBytes) + Self.index.count)
-        while var byte = input.next() {
-            if byte == Self.slash {
+        while let (byte, spelling) = input.next() {
+            if byte == Self.slash, spelling == .plain {
                 guard bytes.count > nameStart else { continue }
                 try checkName()
                 bytes.append(byte)
                 nameStart = bytes.count
                 continue
             }
-            if byte == UInt8(ascii: "%") {
-                guard let high = input.next().flatMap(ASCII.hexDigit),
-                    let low = input.next().flatMap(ASCII.hexDigit)
-                else { throw .malformed }
-                byte = high << 4 | low
-            }
-            guard byte != 0 else { throw .malformed }
+            guard byte != 0, spelling != .malformed else { throw .malformed }
             guard byte != Self.slash, bytes.count < Self.limitBytes else { throw .absent }
             bytes.append(byte)
         }
@@ -60,6 +56,28 @@ struct FolderPath: Equatable, Sendable {
         guard bytes[nameStart] == Self.dot else { return }
         guard bytes[nameStart...].elementsEqual(Self.wellKnown) else { throw .absent }
         isWellKnown = true
+    }
+
+    /// The `index.html` of the folder that this path names.
+    var index: FolderPath {
+        var index: FolderPath = self
+        index.bytes += [Self.slash] + Self.index
+        (index.isIndex, index.nameStart) = (true, bytes.count + 1)
+        return index
+    }
+
+    /// `about.html` for `about`; `nil` if the name has that suffix already, or would be hidden.
+    var page: FolderPath? {
+        guard bytes[nameStart] != Self.dot, !bytes.reversed().starts(with: Self.html.reversed())
+        else { return nil }
+        return adding(Self.html)
+    }
+
+    /// The name of a file with a further suffix.
+    func adding(_ suffix: [UInt8]) -> FolderPath {
+        var longer: FolderPath = self
+        longer.bytes += suffix
+        return longer
     }
 
     /// The beginning of the path for a message; any visitor may have chosen it.

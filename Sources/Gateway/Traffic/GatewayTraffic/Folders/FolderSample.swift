@@ -29,7 +29,11 @@ enum FolderSample {
         for _ in 0..<lookupLimit {
             guard let path = waiting.popFirst() else { return result }
             do throws(Errno) {
-                guard case .folder = try root.find(Array(path.utf8)) else { return .usable }
+                switch try root.find(Array(path.utf8)) {
+                case .file: return .usable
+                case .missing: continue
+                case .folder: break
+                }
                 // A folder that may not be listed may still be entered.
                 let names: [String] = (try? root.names(in: path, atMost: namesOfFolder)) ?? [index]
                 waiting += names.map { "\(path)/\($0)" }

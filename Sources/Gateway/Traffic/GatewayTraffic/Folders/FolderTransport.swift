@@ -24,8 +24,11 @@ final class FolderTransport: Transport, TurnHandler, DeadlineHandler {
     private var listener: (any UpstreamListener)?
     /// `nil` unless the response has begun, with a long file.
     private var body: FileBody?
+    /// What is still to be sent of a long file that is in memory.
+    private var rest: ArraySlice<UInt8> = []
     /// Bytes that were delivered and not consumed.
     private var unconsumed: Int = 0
+    private var readAhead = ReadAhead()
     /// `nil` unless a disk thread has a job.
     private var job: (address: LoopAddress, timer: TimerID)?
     private var isScheduled: Bool = false
@@ -59,12 +62,13 @@ final class FolderTransport: Transport, TurnHandler, DeadlineHandler {
 
     func consume(_ count: Int) {
         unconsumed -= min(count, unconsumed)
+        readAhead.noteTaken(count, at: loop.now)
         goOn()
     }
 
     func cancel() {
         listener = nil
-        body = nil
+        (body, rest) = (nil, [])
         endJob()
     }
 
@@ -75,59 +79,70 @@ final class FolderTransport: Transport, TurnHandler, DeadlineHandler {
         guard request.method == .get || request.method == .head else {
             return send(FileReply(.methodNotAllowed, to: request, adding: ("Allow", "GET, HEAD")))
         }
-        let path: FolderPath
-        do { path = try FolderPath(request.path) } catch {
-            return send(FileReply(error == .malformed ? .badRequest : .notFound, to: request))
-        }
-        if let file = folder.findCached(path, at: loop.now) { return send(file, at: path) }
-        let isPage: Bool = folder.fallback != nil && FileReply.wantsPage(request, at: path)
-        let search: DiskThreads.Job = makeJob { [folder] in
-            let outcome: Folder.Outcome = folder.find(path, isPage: isPage)
+        let search = FolderSearch(request)
+        if let outcome = folder.findCached(search, at: loop.now) { return receive(outcome) }
+        let job: BlockingPool.Job = makeJob { [folder] in
+            let outcome: Folder.Outcome = folder.find(search)
             return { $0.receive(outcome) }
         }
-        if !folder.disk.threads.offer(for: folder.disk.path, search) { fail(.overloaded) }
+        if !folder.disk.threads.offer(for: folder.disk.path, job) { fail(.overloaded) }
     }
 
     private func receive(_ outcome: Folder.Outcome) {
         switch outcome {
-        case .file(let file, let path): send(file, at: path)
+        case .file(let file, let path, .errorPage):
+            let reply = FileReply(missing: request, file.version, type: MediaType.of(path))
+            send(reply, from: file)
+        case .file(let file, let path, let role):
+            send(file, at: path, isFallback: role == .fallback)
         case .redirect: send(FileReply(redirecting: request))
         case .status(let status): send(FileReply(status, to: request))
         case .failed(let error): fail(error)
         }
     }
 
-    private func send(_ file: FoundFile, at path: FolderPath) {
+    private func send(_ file: FoundFile, at path: FolderPath, isFallback: Bool) {
         let reply = FileReply(
             file.version,
             FolderLoop.of(loop).validators(of: file.version),
             type: MediaType.of(path),
-            isFallback: path.bytes == folder.fallback?.bytes,
+            coding: file.coding,
+            isFallback: isFallback,
             to: request
         )
-        send(reply, from: reply.text.isEmpty ? file.content : nil)
+        send(reply, from: reply.text.isEmpty ? file : nil)
     }
 
-    private func send(_ reply: FileReply, from content: FoundFile.Content? = nil) {
+    private func send(_ reply: FileReply, from found: FoundFile? = nil) {
         let range: Range<Int> = reply.range
         listener?.upstreamSent(reply.head, body: range.isEmpty ? .some(.none) : .bytes(range.count))
         guard !range.isEmpty, listener != nil else { return end() }
-        switch content ?? .bytes(reply.text) {
-        case .bytes(let bytes):
-            listener?.upstreamSent(bytes.span.extracting(range))
-            end()
-        case .open(let file):
-            body = FileBody(range, of: file)
-            listener?.flush()
-            sendContent()
+        guard let found else { return send(reply.text, range) }
+        switch found.content {
+        case .bytes(let bytes) where range.count <= TransportLimits.shortBytes:
+            return send(bytes, range)
+        case .bytes(let bytes): rest = bytes[range]
+        case .open(let file): body = FileBody(range, of: file, found.version)
+        case .closed: return fail(.closed)
         }
+        // sendfile needs a socket that has taken the head.
+        if body?.isDirect == true { listener?.flush() } else { listener?.releaseHead() }
+        sendContent()
+        if job != nil { listener?.flush() }
+    }
+
+    private func send(_ bytes: [UInt8], _ range: Range<Int>) {
+        listener?.upstreamSent(bytes.span.extracting(range))
+        end()
     }
 
     // MARK: A long file
 
+    private var hasMore: Bool { !rest.isEmpty || body?.rest.isEmpty == false }
+
     /// Goes on in the next turn; at the end of this one, a fast client would keep the loop.
     private func goOn() {
-        guard body != nil, !exchange(&isScheduled, with: true) else { return }
+        guard hasMore, !exchange(&isScheduled, with: true) else { return }
         _ = loop.schedule(at: loop.now, for: self)
     }
 
@@ -137,11 +152,16 @@ final class FolderTransport: Transport, TurnHandler, DeadlineHandler {
     }
 
     private func sendContent() {
-        guard job == nil, let listener, let isDirect = body?.isDirect else { return }
+        guard job == nil, let listener, hasMore else { return }
         // A client with its own socket takes a piece without a copy, if none waits before it.
-        let room: Int = TransportLimits.window - unconsumed
+        let room: Int = readAhead.window() - unconsumed
         guard unconsumed == 0 || room >= Self.pieceBytes && !listener.takesDirectContent else {
             return
+        }
+        guard let isDirect = body?.isDirect else {
+            let piece: ArraySlice<UInt8> = rest.prefix(room)
+            rest = rest.dropFirst(piece.count)
+            return deliver(piece.span)
         }
         guard isDirect, let socket = listener.responseSocket else { return read(atMost: room) }
         if let stretch = body?.stretchToLoad(at: loop.now) { return load(stretch) }
@@ -151,9 +171,10 @@ final class FolderTransport: Transport, TurnHandler, DeadlineHandler {
     }
 
     private func load(_ stretch: Range<Int>) {
-        guard let file = body?.file else { return }
-        let job: DiskThreads.Job = makeJob {
-            let count: Int = FileBody.load(stretch, of: file)
+        guard let body else { return }
+        let job: BlockingPool.Job = makeJob {
+            let count: Int = FileBody.load(stretch, of: body.file)
+            guard body.isUnchanged else { return { $0.fail(.closed) } }
             return {
                 $0.body?.noteLoaded(count, at: $0.loop.now)
                 $0.sendContent()
@@ -163,17 +184,23 @@ final class FolderTransport: Transport, TurnHandler, DeadlineHandler {
     }
 
     private func read(atMost limit: Int) {
-        guard let file = body?.file, let range = body?.rest.prefix(limit) else { return }
+        guard let body else { return }
+        let (file, range): (OpenFile, Range<Int>) = (body.file, body.rest.prefix(limit))
         let buffer: UnsafeMutableBufferPointer<UInt8> = FolderLoop.of(loop).buffer
         let count: Int = file.system.readCached(range, of: file.number, into: buffer.baseAddress)
         if count > 0 {
+            guard body.isUnchanged else { return fail(.closed) }
             let filled = UnsafeBufferPointer<UInt8>(rebasing: buffer[..<count])
             return deliver(filled.span)
         }
-        let job: DiskThreads.Job = makeJob {
+        // Thousands of such jobs may wait, and none is counted until its bytes are delivered.
+        ResponseMemory.shared.add(range.count)
+        let job: BlockingPool.Job = makeJob {
+            defer { ResponseMemory.shared.add(-range.count) }
             let bytes: [UInt8] = withExtendedLifetime(file) {
                 OpenFile.read(range, of: file.number)
             }
+            guard body.isUnchanged else { return { $0.fail(.closed) } }
             return { $0.deliver(bytes.span) }
         }
         folder.disk.run(job)
@@ -184,15 +211,17 @@ final class FolderTransport: Transport, TurnHandler, DeadlineHandler {
         guard !content.isEmpty else { return fail(.closed) }
         body?.advance(by: content.count)
         unconsumed += content.count
-        for start in stride(from: 0, to: content.count, by: Self.pieceBytes) {
-            let end: Int = min(start + Self.pieceBytes, content.count)
+        // A client with its own socket makes a system call for each piece.
+        let step: Int = listener?.takesDirectContent == true ? content.count : Self.pieceBytes
+        for start in stride(from: 0, to: content.count, by: step) {
+            let end: Int = min(start + step, content.count)
             listener?.upstreamSent(content.extracting(start..<end))
         }
         endStep()
     }
 
     private func endStep() {
-        guard body?.rest.isEmpty == false else { return end() }
+        guard hasMore else { return end() }
         listener?.flush()
         goOn()
     }
@@ -201,7 +230,7 @@ final class FolderTransport: Transport, TurnHandler, DeadlineHandler {
 
     /// Makes a job of `work`, whose result runs on the loop unless the attempt is over by then.
     private func makeJob(_ work: @escaping @Sendable () -> @Sendable (FolderTransport) -> Void)
-        -> DiskThreads.Job
+        -> BlockingPool.Job
     {
         let address: LoopAddress = loop.admit(self)
         let timer: TimerID = loop.schedule(at: loop.now + (request.timeout ?? timeout)) { [self] in
@@ -243,7 +272,11 @@ private final class FolderLoop: LoopGuest {
     private static let knownLimit: Int = 1_024
 
     /// Holds content only within one call.
-    let buffer: UnsafeMutableBufferPointer<UInt8> = .allocate(capacity: TransportLimits.window)
+    ///
+    /// It begins a page: 16 bytes further, as malloc(3) has it, AMD's processors copy slowly.
+    let buffer: UnsafeMutableBufferPointer<UInt8> =
+        UnsafeMutableRawBufferPointer
+        .allocate(byteCount: ReadAhead.largest, alignment: 4_096).bindMemory(to: UInt8.self)
     /// By the digest; writing a date takes longer than reading a short file.
     private var known: [UInt64: FileValidators] = [:]
 

@@ -5,19 +5,28 @@ import Glibc
 import Reactor
 import TextForms
 
-/// A folder's share of the `DiskThreads`.
+/// A folder's share of the threads that wait for disks.
 struct FolderDisk: Sendable {
-    let threads: DiskThreads
+    static let threadsOfFolder: Int = 4
+    /// The most requests that wait for one folder.
+    static let waitingLimit: Int = 16_384
+
+    static func makePool() -> BlockingPool {
+        BlockingPool(name: "folders", threadsOfKey: threadsOfFolder, waitingLimit: waitingLimit)
+    }
+
+    let threads: BlockingPool
+    /// The folder's key in the pool, which a reload does not change.
     let path: String
 
-    func run(isUrgent: Bool = false, _ job: @escaping DiskThreads.Job) {
+    func run(isUrgent: Bool = false, _ job: @escaping BlockingPool.Job) {
         threads.run(for: path, isUrgent: isUrgent, job)
     }
 }
 
 /// A file or folder that stays open beyond one call, and that a loop may be the last to hold.
 ///
-/// A disk thread closes it, because the last close of a deleted file frees its blocks.
+/// A disk thread closes it if that may wait: the last close of a deleted file frees its blocks.
 final class OpenFile: Sendable {
     let number: Int32
     let system: FileSystem
@@ -29,7 +38,16 @@ final class OpenFile: Sendable {
         self.disk = disk
     }
 
-    deinit { disk.run(isUrgent: true) { [number] in _ = close(number) } }
+    deinit {
+        if system.isLocal, (try? cfiles_status(at: number))?.is_linked == true {
+            close(number)
+        } else {
+            disk.run(isUrgent: true) { [number] in _ = close(number) }
+        }
+    }
+
+    /// Waits for the disk, unless that is local.
+    var stamp: FileStamp? { (try? cfiles_status(at: number)).map(FileStamp.init) }
 
     /// Waits for the disk; the result is short at the end of the file, and after an error.
     static func read(_ range: Range<Int>, of file: Int32) -> [UInt8] {
@@ -77,27 +95,69 @@ struct FileSystem: Sendable {
 /// A regular file that a path has led to.
 struct FoundFile: Sendable {
     enum Content: Sendable {
-        /// All of a short file, which is closed already.
+        /// All of a file that is closed already, or of a compressed one.
         case bytes([UInt8])
         case open(OpenFile)
+        /// Only within a loop's search, which opens no file but the one that it sends.
+        case closed(name: [CChar])
     }
 
     let version: FileVersion
-    let content: Content
+    let stamp: FileStamp
+    var content: Content
+    /// The `Content-Encoding` of the content.
+    var coding: String?
 
+    /// Waits for the disk; `nil` if the file has changed meanwhile.
+    func readAll() -> [UInt8]? {
+        switch content {
+        case .bytes(let bytes): return bytes
+        case .closed: return nil
+        case .open(let file):
+            defer { withExtendedLifetime(file) {} }
+            let bytes: [UInt8] = OpenFile.read(0..<version.size, of: file.number)
+            return bytes.count == version.size && file.stamp == stamp ? bytes : nil
+        }
+    }
+}
+
+/// Tells whether a path still leads to the same file, with the same content and permissions.
+struct FileStamp: Hashable, Sendable {
+    private let device: UInt64
+    private let inode: UInt64
+    private let size: Int64
+    private let changedSeconds: Int64
+    private let changedNanoseconds: Int64
+
+    init(_ status: cfiles_status) {
+        (device, inode, size) = (status.device, status.inode, status.size)
+        (changedSeconds, changedNanoseconds) = (status.changed_seconds, status.changed_nanoseconds)
+    }
+
+    /// False while a further change could get the same time, which may have whole seconds.
+    var isSettled: Bool { changedSeconds < UnixTime.now.seconds - 1 }
+}
+
+extension FileVersion {
     /// `place` has hashed the file's path without links.
-    init(_ status: cfiles_status, at place: FNVHash, _ content: Content) {
+    init(_ status: cfiles_status, at place: FNVHash) {
         var hash: FNVHash = place
         let numbers: (Int64, Int64, Int64) = (
             status.size, status.modified_seconds, status.modified_nanoseconds
         )
         withUnsafeBytes(of: numbers) { hash.add($0) }
-        version = FileVersion(
+        self.init(
             size: Int(status.size),
-            modified: min(max(0, status.modified_seconds), FileVersion.lastSecond),
+            modified: status.modified_seconds,
+            nanoseconds: status.modified_nanoseconds,
             digest: hash.value
         )
-        self.content = content
+    }
+
+    /// False after a write; a file that was renamed or deleted still has this version.
+    func describes(_ status: cfiles_status) -> Bool {
+        (Int(status.size), status.modified_seconds, status.modified_nanoseconds)
+            == (size, modified, nanoseconds)
     }
 }
 

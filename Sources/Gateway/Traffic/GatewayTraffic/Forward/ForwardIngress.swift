@@ -177,7 +177,7 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
                 isTCP: true
             )
         else { return false }
-        outcome.noteRetry(after: problem, forwarder.monitor)
+        outcome.noteRetry(after: problem, of: .connection(from: client), forwarder.monitor)
         endAttempt(hasFailed: true)
         call(next)
         return true
@@ -199,7 +199,6 @@ final class ForwardIngress: ForwardEnd, AttemptWatcher {
                 return connected(attempt, call)
             }
             problem = .proxy(refusal, attempt.member, isIdempotent: true)
-        case .reply(.unknownMethod, _, _): problem = .cannotForward(attempt.member)
         case .reply(let status, _, _):
             problem = .proxy(status, attempt.member, isIdempotent: true)
             isAbsence = status == .busy
@@ -293,10 +292,5 @@ extension Problem {
         let detail: String =
             "The service \"\(service)\" has only HTTP instances; give it a tcp:// address."
         return Problem(.serviceUnavailable, "no-healthy-instance", detail)
-    }
-
-    fileprivate static func cannotForward(_ member: String) -> Problem {
-        let detail: String = "\"\(member)\" runs an older pingd, which relays only HTTP; update it."
-        return Problem(.notImplemented, "upgrade-not-supported", detail)
     }
 }

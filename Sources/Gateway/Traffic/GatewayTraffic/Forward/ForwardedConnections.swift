@@ -146,7 +146,7 @@ enum ConnectReply: Equatable {
     case connected
     case refused(ProxyRefusal)
 
-    /// Takes any other reply for a refusal: 0.1.0 lets its application answer unknown methods.
+    /// Takes any other reply for a refusal.
     init(_ body: [UInt8], isStreamed: Bool) {
         if isStreamed, body == [0] {
             self = .connected

@@ -31,6 +31,10 @@ enum CheckResult: Equatable, Sendable {
         self = .failed(failure, ServiceState.failing(failure).reason ?? "")
     }
 
+    init(_ status: Int, for host: String) {
+        self = .failed(.status(status), "The check gets the status \(status) for the host \(host).")
+    }
+
     init(_ error: UpstreamError) {
         let failure: CheckFailure =
             if case .unresolved = error { .unresolved } else {
@@ -64,6 +68,8 @@ final class HealthCheck: InstanceCheck {
         var isUnproven: Bool
         /// The last round whose `GET /` has followed a connection that was accepted.
         var connectedRound: Int?
+        /// The name of a site with which the check has last passed.
+        var acceptedHost: String?
         var tcp: TCPCheck
     }
 
@@ -74,6 +80,7 @@ final class HealthCheck: InstanceCheck {
 
     private let instance: InstanceDefinition
     private let client: UpstreamClient
+    private let siteNames: SiteNames
     private let report: @Sendable (HealthCheck, CheckResult) -> Void
     private let state: Mutex<State>
 
@@ -84,11 +91,13 @@ final class HealthCheck: InstanceCheck {
     init(
         _ instance: InstanceDefinition,
         by client: UpstreamClient,
+        _ siteNames: SiteNames,
         isUnproven: Bool,
         report: @escaping @Sendable (HealthCheck, CheckResult) -> Void
     ) {
         self.instance = instance
         self.client = client
+        self.siteNames = siteNames
         self.report = report
         let tcp = TCPCheck(timeout: instance.check.timeout)
         state = Mutex(State(isUnproven: isUnproven, tcp: tcp))
@@ -136,10 +145,14 @@ final class HealthCheck: InstanceCheck {
 
     private func checkByHTTP(_ present: State, _ finish: @escaping Finish) {
         let (check, round): (CheckDefinition, Int) = (instance.check, present.round)
-        if check.path != nil {
-            ask(for: check.path) { finish(Self.judge($0, expecting: check.statuses)) }
+        let names: [String] = siteNames.hosts(for: instance)
+        let hosts: [String] =
+            names.filter { $0 == present.acceptedHost }
+            + names.filter { $0 != present.acceptedHost }
+        if let path = check.path {
+            ask(for: path, asOneOf: hosts[...], finish)
         } else if present.isUnproven {
-            ask(for: "/") { finish(Self.judge($0, expecting: [100...499])) }
+            askForFrontPage(asOneOf: hosts[...], finish)
         } else {
             ask(for: nil) { [weak self, owesAnswer = present.owesAnswer] in
                 guard owesAnswer, case .connected = $0 else {
@@ -156,8 +169,51 @@ final class HealthCheck: InstanceCheck {
         }
     }
 
-    private func ask(for path: String?, _ completion: @escaping @Sendable (UpstreamCheck) -> Void) {
-        let host: String? = instance.check.host
+    /// Tries the next name after a 4xx: one new site must not take down the others of its service.
+    private func ask(
+        for path: String,
+        asOneOf hosts: ArraySlice<String>,
+        _ finish: @escaping Finish
+    ) {
+        ask(for: path, as: hosts.first) { [weak self, statuses = instance.check.statuses] result in
+            let verdict: CheckResult = Self.judge(result, expecting: statuses)
+            guard case .failed(.status(let code), _) = verdict, let host = hosts.first else {
+                self?.state.withLock { $0.acceptedHost = hosts.first }
+                return finish(verdict)
+            }
+            guard code < 500, hosts.count > 1 else { return finish(CheckResult(code, for: host)) }
+            self?.ask(for: path, asOneOf: hosts.dropFirst(), finish)
+        }
+    }
+
+    /// Asks a new version that has no path to check; any status below 500 passes.
+    ///
+    /// The exception is a 400 that only the sites' names get, and the instance's address does not.
+    private func askForFrontPage(
+        asOneOf hosts: ArraySlice<String>,
+        rejected: String? = nil,
+        _ finish: @escaping Finish
+    ) {
+        ask(for: "/", as: hosts.first) { [weak self] result in
+            guard case .responded(let status) = result else {
+                return finish(Self.judge(result, expecting: nil))
+            }
+            if status == .badRequest, let host = hosts.first {
+                self?.askForFrontPage(asOneOf: hosts.dropFirst(), rejected: host, finish)
+            } else if status != .badRequest, hosts.isEmpty, let rejected {
+                finish(CheckResult(400, for: rejected))
+            } else {
+                finish(Self.judge(result, expecting: [100...499]))
+            }
+        }
+    }
+
+    private func ask(
+        for path: String?,
+        as site: String? = nil,
+        _ completion: @escaping @Sendable (UpstreamCheck) -> Void
+    ) {
+        let host: String? = site ?? instance.check.host
         let request: UpstreamRequest = client.check(path: path, host: host, completion)
         state.withLock { $0.request = request }
     }

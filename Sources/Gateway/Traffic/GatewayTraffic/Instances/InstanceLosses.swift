@@ -2,6 +2,7 @@
 
 import Determinism
 import Findings
+import MemberTraits
 import ServiceRouting
 
 /// The ways in which an instance goes; `InstanceTable` removes none without one.

@@ -93,8 +93,12 @@ package final class InstanceStore: Sendable {
 
     /// Writes what has changed, in the background.
     func save(_ table: InstanceTable) {
-        var wanted: [InstanceName: StoredInstance] = [:]
-        for instance in table.all { wanted[instance.name] = Self.row(of: instance) }
+        var wanted: [InstanceName: StoredInstance] = rows.withLock { $0 }.filter {
+            !$1.isLoss && !table.changed.contains($0.service) && table.has($0.service)
+        }
+        for instance in table.part(table.changed).all {
+            wanted[instance.name] = Self.row(of: instance)
+        }
         for (service, loss) in table.losses.byService {
             let id: InstanceID? =
                 if case .crash(let id) = loss.ending {

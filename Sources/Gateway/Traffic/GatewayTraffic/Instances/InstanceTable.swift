@@ -12,11 +12,17 @@ struct InstanceTable: Sendable {
     /// What requests need of `services`; a change of a service removes its entry.
     private var choices: [ServiceName: InstanceChoice] = [:]
     var losses = InstanceLosses()
+    /// The services that may differ since the last commit; its work is limited to them.
+    var changed: Set<ServiceName> = []
+    /// No registration expires before this; `nil` if none has an expiry.
+    private(set) var nextExpiry: Instant?
 
     subscript(name: InstanceName) -> LocalInstance? {
         get { services[name.service]?[name.id] }
         set {
             choices[name.service] = nil
+            changed.insert(name.service)
+            if let expiry = newValue?.expiry { nextExpiry = min(expiry, nextExpiry ?? expiry) }
             services[name.service, default: [:]][name.id] = newValue
             if services[name.service]?.isEmpty == true { services[name.service] = nil }
         }
@@ -29,6 +35,18 @@ struct InstanceTable: Sendable {
 
     /// All instances in any order, also removed ones that still have requests.
     var all: [LocalInstance] { services.values.flatMap(\.values) }
+
+    /// Those of `all` whose service has changed.
+    private var ofChanged: [LocalInstance] {
+        changed.flatMap { services[$0].map { Array($0.values) } ?? [] }
+    }
+
+    /// A table with only these services.
+    func part(_ names: Set<ServiceName>) -> InstanceTable {
+        var part = InstanceTable()
+        for name in names { part.services[name] = services[name] }
+        return part
+    }
 
     /// The instances of a service by id, also removed ones that still have requests.
     func instances(of service: ServiceName) -> [LocalInstance] {
@@ -56,13 +74,12 @@ struct InstanceTable: Sendable {
         AnnouncedInstance.all(of: instances(of: service)).filter { $0.owner.drain != .removed }
     }
 
-    func offers(gossipHost: String?) -> [ServiceOffer] {
-        announced.flatMap { shown in
-            shown.map { $0.offer(isAlone: shown.count == 1, gossipHost: gossipHost) }
-        }
+    func offers(of service: ServiceName, gossipHost: String?) -> [ServiceOffer] {
+        let shown: [AnnouncedInstance] = service == .upstream ? [] : announced(of: service)
+        return shown.map { $0.offer(isAlone: shown.count == 1, gossipHost: gossipHost) }
     }
 
-    /// The same with one offer for all replicas of an instance, for a node that has no room.
+    /// All offers, with one for all replicas of an instance, for a node that has no room.
     func fewerOffers(gossipHost: String?) -> [ServiceOffer] {
         services.keys.sorted().filter { $0 != .upstream }.flatMap { service in
             instances(of: service).filter { $0.drain != .removed }.map { instance in
@@ -115,12 +132,16 @@ struct InstanceTable: Sendable {
         return reasons
     }
 
-    /// The sentences that name a folder or a host which fails, by service; members lack the names.
+    /// Where a check fails, and why, by service; other members know no addresses of this host.
     var failingPlaces: [String: String] {
         var sentences: [String: String] = [:]
-        for instance in all
-        where [.failing(.unreadable), .failing(.unresolved)].contains(instance.state) {
-            sentences[instance.name.service.text] = instance.serving.failure
+        for instance in all where instance.drain == nil && instance.state != .healthy {
+            guard let failure = instance.serving.failure else { continue }
+            let namesPlace: Bool = [.failing(.unreadable), .failing(.unresolved)].contains(
+                instance.state
+            )
+            sentences[instance.name.service.text] =
+                namesPlace ? failure : "\(instance.serving.definition.url): \(failure)"
         }
         return sentences
     }
@@ -157,6 +178,7 @@ struct InstanceTable: Sendable {
     /// Applies the settings; registered instances stay as far as the settings allow them.
     mutating func adopt(_ factory: TargetFactory) throws(Problem) {
         let settings: ServiceSettings = factory.settings
+        changed.formUnion(services.keys)
         let definitions: [InstanceDefinition] =
             settings.definitions
             + (settings.upstream.map { [InstanceDefinition(.upstream, at: $0)] } ?? [])
@@ -244,7 +266,7 @@ struct InstanceTable: Sendable {
 
     /// Follows what the lookups of the instances' host names have found.
     mutating func followNames(_ factory: TargetFactory) throws(Problem) {
-        for var instance in all where instance.drain != .removed {
+        for var instance in ofChanged where instance.drain != .removed {
             try instance.followNames(factory)
             self[instance.name] = instance
         }
@@ -306,17 +328,24 @@ struct InstanceTable: Sendable {
 
     /// Does what follows from the checks, the open requests and the time.
     mutating func advance(to now: Instant) {
-        for instance in all {
+        if nextExpiry ?? .distantFuture <= now {
+            let expiring: [LocalInstance] = all.filter { $0.expiry != nil }
+            changed.formUnion(expiring.filter { $0.expiry ?? now <= now }.map(\.name.service))
+            nextExpiry = expiring.compactMap(\.expiry).filter { $0 > now }.min()
+        }
+        // The drain of any instance at its address concerns the upstream.
+        if has(.upstream) { changed.insert(.upstream) }
+        for instance in ofChanged {
             if instance.next != nil { self[instance.name]?.switchAddress(at: now) }
             guard let expiry = instance.expiry, expiry <= now else { continue }
             let streamsEnd: Instant = now + Registration.standardStreamTime
             remove(instance.name, by: .expiry, streamsEnd: streamsEnd, at: now)
         }
-        for instance in all where instance.isReplacing && instance.isConfirmed {
+        for instance in ofChanged where instance.isReplacing && instance.isConfirmed {
             replaceOlder(than: instance, at: now)
         }
         for (service, outgoing) in Dictionary(
-            grouping: all.filter(\.isOutgoing),
+            grouping: ofChanged.filter(\.isOutgoing),
             by: \.name.service
         ) {
             let areNeeded: Bool = awaitsSuccessor(service)
@@ -324,7 +353,7 @@ struct InstanceTable: Sendable {
                 remove(instance.name, by: .removal)
             }
         }
-        for var instance in all {
+        for var instance in ofChanged {
             instance.refresh()
             if instance.servedSince == nil, instance.shown == .healthy {
                 instance.servedSince = now

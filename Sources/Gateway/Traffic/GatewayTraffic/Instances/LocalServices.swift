@@ -23,7 +23,7 @@ final class LocalServices: NodeFeature {
         var access: ServiceAccess? = ServiceAccess()
         /// The services in the last warning about rules without an instance.
         var mismatched: Set<String> = []
-        var announced: [ServiceOffer] = []
+        var offers = OfferList()
         /// `nil` until the node begins to end.
         var finalDrain: FinalDrain?
         var waiters: [ObjectIdentifier: (waiter: Waiter<Void>, condition: Condition)] = [:]
@@ -39,13 +39,17 @@ final class LocalServices: NodeFeature {
     /// Gives its limits and counts to the instances; `nil` for a node that proxies no requests.
     let proxy: ProxyBackend?
     let openRequests: OpenRequests
+    private let access: NodeAccess
     private let roster: Roster
     private let logger: Logger
+    /// The services that the next advance must look at.
+    private let news = Mutex<Set<ServiceName>>([])
     private let alarm = Alarm()
     private let tagAlarm = Alarm()
     private let hasTagRules = Atomic<Bool>(false)
     private let isEnding = Atomic<Bool>(false)
     let admissions = AdmissionCache()
+    let siteNames = SiteNames()
     let loops: TrafficLoops
     private let denials = RepeatedWarning()
 
@@ -61,6 +65,7 @@ final class LocalServices: NodeFeature {
         loops = proxy?.loops ?? TrafficLoops()
         store = parts.instances
         self.logger = logger
+        self.access = access
         roster = access.roster
         openRequests = access.openRequests
         if parts.hasServiceRules { state.withLock { $0.access = nil } }
@@ -83,6 +88,7 @@ final class LocalServices: NodeFeature {
         return TargetFactory(
             proxy: proxy,
             settings: settings,
+            siteNames: siteNames,
             whenChecked: { [weak self] name, check, result in
                 self?.note(result, of: name) { $0.check === check }
             },
@@ -96,12 +102,11 @@ final class LocalServices: NodeFeature {
         at name: InstanceName
     ) {
         switch event {
-        case .drained, .nameChanged: advance()
-        case .refused(let error):
-            let result = application.backend.folder == nil ? CheckResult(error) : .init(.unreadable)
-            note(result, of: name) { $0.application === application && $0.check != nil }
+        case .drained, .nameChanged: advance(name.service)
+        case .refused(let error) where application.backend.folder == nil:
+            note(CheckResult(error), of: name) { $0.application === application && $0.check != nil }
             fallthrough
-        case .closed:
+        case .refused, .closed:
             table[name]?.serving.replicas.first { $0.application === application }?.check?.doubt()
         }
     }
@@ -200,14 +205,25 @@ final class LocalServices: NodeFeature {
             InstanceLog(logger: logger).logFailure(ofNext: instance.latest)
             return true
         }
-        if isNews { advance() }
+        if isNews { advance(name.service) }
         if case .failed(.command, _) = result { table[name]?.moveConnections(among: roster) }
     }
 
     /// Advances the table on another thread, once for all news until then.
-    private func advance(at time: Instant = .origin) {
-        alarm.set(to: time) { [weak self] in
-            try? self?.change { table, factory throws(Problem) in try table.followNames(factory) }
+    private func advance(_ service: ServiceName? = nil, at time: Instant = .origin) {
+        if let service { news.withLock { _ = $0.insert(service) } }
+        alarm.set(to: time) { [weak self] in self?.followNews() }
+    }
+
+    private func followNews() {
+        let services: Set<ServiceName> = news.withLock { exchange(&$0, with: []) }
+        do {
+            try change { table, factory throws(Problem) in
+                table.changed.formUnion(services)
+                try table.followNames(factory)
+            }
+        } catch {
+            news.withLock { $0.formUnion(services) }
         }
     }
 
@@ -221,24 +237,32 @@ final class LocalServices: NodeFeature {
         let now: Instant = MonotonicClock.now
         state.finalDrain?.apply(to: &table, roster)
         table.advance(to: now)
-        var offers: [ServiceOffer] = table.offers(gossipHost: settings.gossipHost)
-        // What a name resolves to must not keep the node from announcing its instances.
-        if offers != state.announced, !announcer.hasRoom(for: offers) {
-            offers = table.fewerOffers(gossipHost: settings.gossipHost)
+        var offers: OfferList = state.offers
+        if offers.update(from: table, gossipHost: settings.gossipHost) {
+            // What a name resolves to must not keep the node from announcing its instances.
+            try announcer.announce(
+                announcer.hasRoom(for: offers.all)
+                    ? offers.all : table.fewerOffers(gossipHost: settings.gossipHost)
+            )
         }
-        if offers != state.announced { try announcer.announce(offers) }
         if table.losses.byService != state.table.losses.byService {
             announcer.announce(losses: table.losses.facts)
         }
-        InstanceLog(logger: logger).logChanges(from: state.table, to: table, at: now)
+        let (before, after) = (state.table.part(table.changed), table.part(table.changed))
+        InstanceLog(logger: logger).logChanges(from: before, to: after, at: now)
+        // Neither the start nor the stop of the node is a change of its instances.
+        if state.settings != nil, state.finalDrain == nil {
+            after.changes(since: before).forEach(access.record)
+        }
         store?.save(table)
+        table.changed = []
         state.table = table
-        state.announced = offers
+        state.offers = offers
         state.settings = settings
         apply(settings.rules, &state)
         for (waiter, holds) in state.waiters.values where holds(table) { waiter.finish(with: ()) }
         // An overtaken alarm sleeps on, so distant ones would pile up.
-        guard let expiry = table.all.compactMap(\.expiry).min() else { return }
+        guard let expiry = table.nextExpiry else { return }
         advance(at: min(expiry, now + .seconds(30)))
     }
 
@@ -265,7 +289,7 @@ final class LocalServices: NodeFeature {
         isEnding.store(true, ordering: .relaxed)
         let hasServices: Bool = state.withLock { state in
             if state.finalDrain?.ending != .leave { state.finalDrain = FinalDrain(ending) }
-            return !state.announced.isEmpty
+            return !state.offers.all.isEmpty
         }
         guard hasServices else { return }
         try? change { _, _ in }

@@ -14,6 +14,7 @@ struct TargetFactory: Sendable {
 
     let proxy: ProxyBackend
     let settings: ServiceSettings
+    let siteNames: SiteNames
     let whenChecked: @Sendable (InstanceName, any InstanceCheck, CheckResult) -> Void
     let whenReported: @Sendable (InstanceName, Application, Application.Event) -> Void
 
@@ -119,7 +120,8 @@ struct TargetFactory: Sendable {
             return
         }
         replica.check = checked.upstream.map { client in
-            HealthCheck(definition, by: client, isUnproven: isUnproven) { [whenChecked] in
+            HealthCheck(definition, by: client, siteNames, isUnproven: isUnproven) {
+                [whenChecked] in
                 whenChecked(name, $0, $1)
             }
         }

@@ -88,7 +88,7 @@ class Exchange {
     /// Passes on a head whose content follows.
     func respond(_ head: consuming Head) {
         guard let request = state.head else { return }
-        // A member with 0.4.0 passes every 101 on.
+        // The client's node does not rely on the instance's node for this check.
         guard
             head.status != .switchingProtocols
                 || UpgradeOffer(request.fields[.upgrade])?.isAccepted(by: head.fields) == true
@@ -226,8 +226,12 @@ extension Exchange: UpstreamListener, DeadlineHandler {
         if let failure = state.use?.failure(after: error, isInHead: isInHead) { fail(failure) }
     }
 
-    func flush() {
+    func releaseHead() {
         if state.use?.waitsForContent(on: loop, for: self) == false { passWithheld() }
+    }
+
+    func flush() {
+        releaseHead()
         let client: (any Client)? = state.client
         client?.flush()
     }

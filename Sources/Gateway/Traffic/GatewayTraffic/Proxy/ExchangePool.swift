@@ -81,16 +81,10 @@ final class TrafficLoops: Sendable {
     }
 
     /// Calls `finish` with the attempts that have no response yet, on any thread.
-    ///
-    /// The requests that have waited for long report that on the way.
     func findAwaitedAttempts(then finish: @escaping @Sendable ([ServiceRoute.Attempt]) -> Void) {
         let search = Search(finish)
         post { loop in
-            let watchers: [any AttemptWatcher] = Self.watchers(on: loop)
-            for case let exchange as IngressExchange in watchers {
-                exchange.reportWait(hasGivenUp: false)
-            }
-            let attempts: [ServiceRoute.Attempt] = watchers.compactMap(\.awaitedAttempt)
+            let attempts = Self.watchers(on: loop).compactMap(\.awaitedAttempt)
             search.found.withLock { $0 += attempts }
         }
     }

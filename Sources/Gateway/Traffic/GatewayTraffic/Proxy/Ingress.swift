@@ -25,6 +25,9 @@ struct Ingress: ~Copyable {
         case refuse
     }
 
+    /// A client that leaves earlier has changed its mind, and has not given up.
+    private static let givingUpTime: Duration = .seconds(3)
+
     let proxy: RequestProxy
     private let entrance: Entrance
     private let request: Request
@@ -44,7 +47,6 @@ struct Ingress: ~Copyable {
     /// False once the body has become too large to keep, or a response has begun.
     private(set) var isRepeatable: Bool = true
     private var isLocal: Bool = false
-    private var hasReportedWait: Bool = false
 
     init(
         _ request: consuming Request,
@@ -62,11 +64,11 @@ struct Ingress: ~Copyable {
             case .put, .delete: .idempotent
             default: method.isIdempotent ? .safe : .other
             }
-        let targetHash: UInt64 = head.targetHash
-        history = AttemptHistory(kind, targetHash: targetHash)
-        outcome.visit.isChange = method.isChange
+        history = AttemptHistory(kind, targetHash: head.targetHash)
         if outcome.isVisitors, case .site(let view) = entrance {
-            outcome.visit.identify(request, targetHash: targetHash, at: view)
+            outcome.visit = view.visit(of: request)
+        } else {
+            outcome.visit.isChange = method.isChange
         }
         self.request = request
         self.entrance = entrance
@@ -232,7 +234,7 @@ struct Ingress: ~Copyable {
         else { return false }
         endAttempt(after: failure)
         if failure.leavesDoubt { setbacks.doubt = problem }
-        outcome.noteRetry(after: problem, proxy.monitor)
+        outcome.noteRetry(after: problem, of: .request(request, at: site), proxy.monitor)
         attempt = next
         _ = send(to: next.member)
         return true
@@ -271,24 +273,19 @@ struct Ingress: ~Copyable {
         return site?.policy.buffers == true && !head.isStream ? Download(watching: head) : nil
     }
 
-    /// Tells the monitor of a long wait for the response: once while it lasts, and at its end.
-    mutating func reportWait(hasGivenUp: Bool) {
-        let time: Duration = MonotonicClock.now - outcome.start
-        guard hasGivenUp ? time >= LongWait.leavingTime : time >= LongWait.waitingTime,
-            !exchange(&hasReportedWait, with: true) || hasGivenUp, !outcome.isLoginQuestion
-        else { return }
-        let wait = LongWait(time, hasGivenUp: hasGivenUp, isBackground: request.isBackground)
-        proxy.monitor.note(wait, of: outcome)
+    /// Notes that the client has left while it waited for the response.
+    mutating func endWait() {
+        outcome.visit.hasGivenUp =
+            MonotonicClock.now - outcome.start >= Self.givingUpTime && !request.isBackground
+            && !outcome.isLoginQuestion
     }
 
     /// Changes the head for the client, and notes it; from now on the request has no retry.
     mutating func prepare(_ head: inout Head) {
         let status = Int(head.status.code)
         outcome.status = status
-        if status >= 300, status != 304, let site {
-            outcome.visit.target = Visit.Target(ofPath: request.path)
-            outcome.visit.isLoop =
-                status < 400 && request.isRepeated(by: head.fields, isSecure: site.isSecure)
+        if status >= 300, outcome.isVisitors, let site {
+            outcome.visit.isLoop = request.isLoop(status, head.fields, isSecure: site.isSecure)
         }
         outcome.respond(attemptedAt: attempt?.start, isStream: head.isStream, proxy.monitor)
         switch entrance {
@@ -339,7 +336,8 @@ struct Ingress: ~Copyable {
         endAttempt()
         outcome.bytesOut = bytesOut
         if outcome.isLoginQuestion { outcome.blameLoginServer() }
-        proxy.monitor.note(outcome, of: .request(request, at: site))
+        let monitor: RequestMonitor = proxy.monitor
+        if monitor.count(outcome) { monitor.record(outcome, of: .request(request, at: site)) }
     }
 }
 

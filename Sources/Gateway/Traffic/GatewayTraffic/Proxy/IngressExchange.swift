@@ -200,7 +200,12 @@ extension IngressExchange: ClientListener {
 
     func clientLeft(_ departure: ClientDeparture) {
         guard let hasBody = state.head?.hasBody else { return }
-        if [.closed, .reset, .cancelled].contains(departure.end) { reportWait(hasGivenUp: true) }
+        // The time of an upload is the client's own.
+        if [.closed, .reset, .cancelled].contains(departure.end), state.reply == .awaited,
+            state.client != nil, hasWholeBody
+        {
+            ingress?.endWait()
+        }
         ingress?.leave(departure.end, isFailure: state.reply != .upgraded)
         leave(departure, isWithdrawn: departure.end == .cancelled && !hasBody)
     }
@@ -209,12 +214,6 @@ extension IngressExchange: ClientListener {
 /// What the search for an instance that hangs finds, and does.
 extension IngressExchange: AttemptWatcher {
     var awaitedAttempt: ServiceRoute.Attempt? { state.reply == .awaited ? ingress?.attempt : nil }
-
-    /// The time of an upload is the client's own.
-    func reportWait(hasGivenUp: Bool) {
-        guard state.reply == .awaited, state.client != nil, hasWholeBody else { return }
-        ingress?.reportWait(hasGivenUp: hasGivenUp)
-    }
 
     /// Leaves an instance that hangs for another, if the request may be repeated or was not sent.
     ///

@@ -52,7 +52,7 @@ final class ProxyBackend: Sendable {
     /// Stands in the place of `upstream`.
     let folder: Folder?
     private let thread: UpstreamThread
-    private let disks: DiskThreads
+    private let disks: BlockingPool
 
     let counts: ProxyCounts
     let streams: StreamLimit
@@ -66,7 +66,7 @@ final class ProxyBackend: Sendable {
         authority = ""
         upstream = nil
         folder = nil
-        disks = DiskThreads()
+        disks = FolderDisk.makePool()
         loops = TrafficLoops()
         (thread, counts, streams) = (UpstreamThread(), ProxyCounts(), StreamLimit())
     }
@@ -90,6 +90,7 @@ final class ProxyBackend: Sendable {
         var client: UpstreamSettings = application
         settings.apply(to: &client)
         client.window = TransportLimits.window
+        client.followsPace = true
         client.largestPiece = ProxyFrameSender.largestPiece - ProxyFrameWriter.overhead
         return ProxyBackend(self, for: try thread.client(client))
     }
@@ -155,6 +156,9 @@ final class ProxyBackend: Sendable {
                 }
             }
         }
+        if folder != nil, sent.fields.contains(FileCoding.wish) {
+            request.changeFields { $0.append(FileCoding.wish, "1") }
+        }
         if sent.fields.logsInConnection {
             request.add(.pingdLogin, Self.owner(ofLogin: sent.fields, at: caller))
         }
@@ -180,7 +184,7 @@ final class ProxyBackend: Sendable {
         request.target = normal + (request.query.map { "?" + $0 } ?? "")
     }
 
-    /// The address tells apart the clients of a proxy, and those of a node with 0.4.0.
+    /// The address tells apart the clients of a proxy.
     private static func owner(ofLogin fields: HeaderFields, at caller: String) -> String {
         [fields[.pingdLogin] ?? "", fields[.forwardedFor] ?? "", caller].joined(
             separator: "\n"

@@ -139,7 +139,7 @@ enum ProxyPath {
     /// Whether `path`, in its normal form, is `prefix` or lies below it.
     static func isBelow(_ path: String, _ prefix: String) -> Bool {
         guard path.utf8.starts(with: prefix.utf8) else { return false }
-        return prefix.hasSuffix("/") || path.utf8.count == prefix.utf8.count
+        return prefix.utf8.last == slash || path.utf8.count == prefix.utf8.count
             || path.utf8.dropFirst(prefix.utf8.count).first == slash
     }
 
@@ -148,37 +148,16 @@ enum ProxyPath {
 
     private static func unescaped(_ bytes: [UInt8]) throws(Ambiguous) -> [UInt8] {
         var result: [UInt8] = []
-        var index = 0
-        while index < bytes.count {
-            let byte = bytes[index]
-            guard byte != UInt8(ascii: "\\") else { throw Ambiguous() }
-            guard byte == UInt8(ascii: "%") else {
+        var decoder = PercentDecoder(bytes)
+        while let (byte, spelling) = decoder.next() {
+            guard byte != UInt8(ascii: "\\"), byte != UInt8(ascii: "%") else { throw Ambiguous() }
+            if spelling == .plain || PercentEncoding.isUnreserved(byte) {
                 result.append(byte)
-                index += 1
-                continue
+            } else {
+                guard byte != slash, byte != 0 else { throw Ambiguous() }
+                result += PercentEncoding.escape(byte).utf8
             }
-            guard index + 2 < bytes.count, let high = ASCII.hexDigit(bytes[index + 1]),
-                let low = ASCII.hexDigit(bytes[index + 2])
-            else { throw Ambiguous() }
-            let value = high << 4 | low
-            switch value {
-            case slash, UInt8(ascii: "\\"), 0, UInt8(ascii: "%"): throw Ambiguous()
-            case let value where isUnreserved(value): result.append(value)
-            default: result += [UInt8(ascii: "%"), capital(high), capital(low)]
-            }
-            index += 3
         }
         return result
-    }
-
-    private static func isUnreserved(_ byte: UInt8) -> Bool {
-        switch byte {
-        case 0x30...0x39, 0x41...0x5A, 0x61...0x7A: true
-        default: "-._~".utf8.contains(byte)
-        }
-    }
-
-    private static func capital(_ digit: UInt8) -> UInt8 {
-        digit < 10 ? 0x30 + digit : 0x41 + digit - 10
     }
 }

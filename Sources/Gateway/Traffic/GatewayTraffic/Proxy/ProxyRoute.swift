@@ -16,6 +16,8 @@ struct ProxyRoute: Sendable {
     /// Which requests of a server are proxied.
     enum Scope: Equatable, Sendable {
         case all
+        /// All, at a listener that serves the API on the same origin.
+        case besideAPI
         /// Only the requests with this name in `Host`.
         case host(String)
         /// None, because clients reach the applications at this address.
@@ -76,7 +78,7 @@ struct ProxyRoute: Sendable {
         if !roster.isStarting, try !roster.member(named: name).isAddressable {
             throw .proxyNotAlive(name)
         }
-        if let folder = Self.folder(wantedBy: request) { return .now(folder) }
+        if let redirect = redirect(of: request) { return .now(redirect) }
         return proxy.serve(
             request,
             client,
@@ -91,7 +93,7 @@ struct ProxyRoute: Sendable {
     ) throws(Problem) -> StreamedReply {
         try checkScope(request)
         let service = try service(of: request)
-        if let folder = Self.folder(wantedBy: request) { return .now(folder) }
+        if let redirect = redirect(of: request) { return .now(redirect) }
         return proxy.serve(request, client, at: entrance(request, below: 3), to: service)
     }
 
@@ -121,17 +123,28 @@ struct ProxyRoute: Sendable {
 
     private func entrance(_ request: Request, below segments: Int) -> Entrance {
         let target = ProxiedPath(request, below: segments)
-        return .api(ProxyView(heads: heads, target: target, hidesToken: takesTokens()))
+        let view = ProxyView(
+            heads: heads,
+            target: target,
+            hidesToken: takesTokens(),
+            isSandboxed: scope == .besideAPI && !ApplicationOrigin.isUsed(by: request)
+        )
+        return .api(view)
     }
 
     private func checkScope(_ request: Request) throws(Problem) {
         switch scope {
-        case .all: return
+        case .all, .besideAPI: return
         case .host(let name):
             let host = HostPort(authority: request.fields[.host] ?? "").host
             guard HostName.canonical(host) == name else { throw .proxyElsewhere(name) }
         case .elsewhere(let address): throw .proxyElsewhere(address)
         }
+    }
+
+    private func redirect(of request: Request) -> Response? {
+        (scope == .besideAPI ? ApplicationOrigin.redirect(of: request) : nil)
+            ?? Self.folder(wantedBy: request)
     }
 
     /// Leads a browser from `/proxy/NAME` to `/proxy/NAME/`: otherwise it would look for what the
@@ -152,8 +165,10 @@ final class ProxyView: Sendable {
     private let heads: ProxyHead
     private let target: ProxiedPath
     private let hidesToken: Bool
+    private let isSandboxed: Bool
 
-    init(heads: ProxyHead, target: ProxiedPath, hidesToken: Bool) {
+    init(heads: ProxyHead, target: ProxiedPath, hidesToken: Bool, isSandboxed: Bool) {
+        self.isSandboxed = isSandboxed
         self.heads = heads
         self.target = target
         self.hidesToken = hidesToken
@@ -171,6 +186,7 @@ final class ProxyView: Sendable {
     /// Names the member that this node has chosen, and the `relay` through which the response came.
     func prepare(_ fields: inout HeaderFields, home: InstanceKey?, relay: String?) {
         heads.translate(&fields, ofResponseTo: target)
+        if isSandboxed { ApplicationOrigin.sandbox(&fields) }
         if let home { fields.nameMember(home.member) }
         fields.nameDetour(through: relay)
     }

@@ -17,7 +17,7 @@ struct PublicAddress: Equatable, Sendable {
     /// The path of the application's root, without the last slash.
     var prefix: String
 
-    /// The address that the other node has told; `nil` if that is an older pingd.
+    /// The address that the other node has told, if any.
     init?(forwardedIn fields: HeaderFields) {
         guard let prefix = fields[.forwardedPrefix] else { return nil }
         self.prefix = prefix

@@ -192,7 +192,6 @@ final class RequestProxy: Sendable {
     {
         let response: Response = site?.response(for: problem, to: request) ?? problem.response
         var outcome: RequestOutcome = begun
-        outcome.visit.isChange = request.method.isChange
         outcome.status = Int(response.status.code)
         outcome.fail(with: problem)
         noteFailure(outcome, of: request, at: site)
@@ -200,6 +199,9 @@ final class RequestProxy: Sendable {
     }
 
     private func noteFailure(_ outcome: RequestOutcome, of request: Request, at site: SiteView?) {
+        var outcome: RequestOutcome = outcome
+        outcome.visit = site?.visit(of: request) ?? Visit()
+        outcome.visit.isChange = request.method.isChange
         counts.requests.increment()
         counts.failed.increment()
         monitor.note(outcome, of: .request(request, at: site))

@@ -5,7 +5,6 @@ import Glibc
 import HTTP1
 import HTTPServer
 import Reactor
-import Synchronization
 
 /// Serves the files with which an ACME client proves that it controls a host (RFC 8555 §8.3).
 final class ChallengeFiles: Sendable {
@@ -17,8 +16,7 @@ final class ChallengeFiles: Sendable {
     private static let waitingLimit: Int = 64
 
     /// The thread that reads, from the first challenge on; a slow disk must not hold up visitors.
-    private let reader = LazyThread(name: "challenges")
-    private let waiting = Atomic<Int>(0)
+    private let reader = BlockingPool(name: "challenges", waitingLimit: waitingLimit)
 
     /// Whether the path ends in a token, whose characters cannot lead to another directory.
     static func isChallenge(_ path: String) -> Bool {
@@ -36,19 +34,13 @@ final class ChallengeFiles: Sendable {
     func serve(_ file: String, to client: RemoteClient, otherwise missing: Response)
         -> StreamedReply
     {
-        guard waiting.add(1, ordering: .relaxed).newValue <= Self.waitingLimit,
-            let thread = try? reader.start()
-        else {
-            waiting.subtract(1, ordering: .relaxed)
-            return .now(.bare(.serviceUnavailable))
-        }
-        thread.post { _ in
+        let isAccepted = reader.offer {
             let found: Response? = Self.content(of: file).map {
                 Response(fields: ["Content-Type": "text/plain"], body: $0)
             }
-            self.waiting.subtract(1, ordering: .relaxed)
             client.perform { $0.respond(found ?? missing) }
         }
+        guard isAccepted else { return .now(.bare(.serviceUnavailable)) }
         return .attach(timeout: .seconds(10), ChallengeWait(client))
     }
 

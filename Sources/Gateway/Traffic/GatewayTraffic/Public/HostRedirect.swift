@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayRequests
 import HTTP1
 import HTTPServer
 import TextForms
@@ -13,17 +14,13 @@ package struct HostRedirect: Equatable, Sendable {
 
     /// Reads `HOST`, or `http[s]://HOST[:PORT]`; `nil` for any other form.
     package init?(_ text: String) {
-        let lower: String = text.lowercased()
-        let scheme: String? = ["http://", "https://"].first { lower.hasPrefix($0) }
-        var authority: Substring = lower.dropFirst(scheme?.count ?? 0)
-        if authority.hasSuffix("/") { authority.removeLast() }
-        let parts = HostPort(authority: String(authority))
-        let port: UInt16? = parts.port.flatMap(HostPort.portNumber)
-        guard let host = Publication.host(parts.host), !host.hasPrefix("*"),
-            !authority.contains("/"), parts.port == nil || scheme != nil && port ?? 0 > 0
-        else { return nil }
+        let place = text.hasSuffix("/") ? String(text.dropLast()) : text
+        let url = WebOrigin(place)
+        guard let host = Publication.host(url?.host ?? place), !host.hasPrefix("*") else {
+            return nil
+        }
         self.host = host
-        origin = scheme.map { $0 + host + (port.map { ":\($0)" } ?? "") }
+        origin = url?.description
     }
 
     /// Leads a visitor to the target, and at once to TLS if `upgrade` would do so next.

@@ -56,16 +56,17 @@ final class LoginQuestion: Client {
     private static let bodyLimit: Int = 1 << 20
 
     let loop: EventLoop
-    private let conclusion: (Verdict) -> Void
+    /// Of the `PendingLogin` that gets the verdict.
+    private let address: LoopAddress
     /// `nil` once there is a verdict.
     private var exchange: IngressExchange?
     private var head: Head?
     private var body: [UInt8] = []
     private var timer: TimerID?
 
-    init(on loop: EventLoop, conclusion: @escaping (Verdict) -> Void) {
+    init(on loop: EventLoop, for address: LoopAddress) {
         self.loop = loop
-        self.conclusion = conclusion
+        self.address = address
     }
 
     /// A sticky question waits longer, since no other instance may know the visitor's session.
@@ -99,7 +100,7 @@ final class LoginQuestion: Client {
     private func conclude(_ verdict: Verdict) {
         guard exchange.take() != nil else { return }
         timer.take().map(loop.cancel)
-        conclusion(verdict)
+        PendingLogin.conclude(.server(verdict), at: address)
     }
 
     private var verdict: Verdict {
@@ -115,7 +116,8 @@ final class LoginQuestion: Client {
     // MARK: The calls of the exchange
 
     func respond(_ head: Head, content: borrowing Span<UInt8>) {
-        (self.head, body) = (head, Array(content))
+        self.head = head
+        if head.status.code >= 300 { body = Array(content) }
         conclude(verdict)
     }
 

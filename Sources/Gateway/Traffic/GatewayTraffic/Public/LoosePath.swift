@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTP1
+import TextForms
 
 /// Path normalisation: a path as the most lenient server reads it.
 ///
 /// Such a server decodes more than once, takes a backslash for a slash, drops parameters after a
 /// semicolon, and skips empty segments.
-struct LoosePath: Sendable {
+struct LoosePath: Equatable, Sendable {
     /// How many layers of percent-encoding a path may have.
     private static let layers: Int = 4
     private static let dot = UInt8(ascii: ".")
@@ -45,6 +46,8 @@ struct LoosePath: Sendable {
         return lower
     }
 
+    var firstName: ArraySlice<UInt8>? { segments.first }
+
     func isBelow(_ prefix: LoosePath) -> Bool { segments.starts(with: prefix.segments) }
 
     /// Whether the path begins with the bytes of `prefix`, also within a segment.
@@ -62,6 +65,17 @@ struct LoosePath: Sendable {
         let own: ArraySlice<UInt8> = segments[prefix.segments.count - 1]
         return own.starts(with: last) && own.dropFirst(last.count).first == Self.dot
             && segments.starts(with: prefix.segments.dropLast())
+    }
+
+    /// `/admin` for `/admin.html`.
+    var withoutHTML: LoosePath? {
+        let suffix = [UInt8](".html".utf8)
+        guard let last = segments.last, last.count > suffix.count,
+            last.suffix(suffix.count).elementsEqual(suffix)
+        else { return nil }
+        var page: LoosePath = self
+        page.segments[segments.count - 1] = last.dropLast(suffix.count)
+        return page
     }
 
     private static func decodedFully(_ path: [UInt8]) -> [UInt8]? {
@@ -89,19 +103,8 @@ struct LoosePath: Sendable {
     private static func decoded(_ bytes: [UInt8]) -> [UInt8] {
         var result: [UInt8] = []
         result.reserveCapacity(bytes.count)
-        var index: Int = 0
-        while index < bytes.count {
-            if bytes[index] == UInt8(ascii: "%"), index + 2 < bytes.count,
-                let high = ASCII.hexDigit(bytes[index + 1]),
-                let low = ASCII.hexDigit(bytes[index + 2])
-            {
-                result.append(high << 4 | low)
-                index += 3
-            } else {
-                result.append(bytes[index])
-                index += 1
-            }
-        }
+        var decoder = PercentDecoder(bytes)
+        while let (byte, _) = decoder.next() { result.append(byte) }
         return result
     }
 }

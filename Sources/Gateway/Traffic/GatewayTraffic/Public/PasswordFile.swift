@@ -8,8 +8,8 @@ import TextForms
 
 /// The users of a site and the hashes of their passwords, as `htpasswd` writes them.
 package struct PasswordFile: Equatable, Sendable {
-    /// Why a file is refused; lines count from 1.
-    package enum Flaw: Error, Equatable {
+    /// Why a line admits no user; lines count from 1.
+    package enum Flaw: Equatable, Sendable {
         case malformed(line: Int)
         case repeated(line: Int)
         /// `htpasswd` has added a user to a file whose last line had no end.
@@ -27,36 +27,51 @@ package struct PasswordFile: Equatable, Sendable {
     private var hashes: [String: String] = [:]
     /// Takes the place of an unknown user's hash, so that the time of a refusal names no user.
     private(set) var decoy: String = ""
+    /// That of the first bad line.
+    package private(set) var flaw: Flaw?
 
     /// Reads lines like `USER:HASH`, and skips empty ones and comments; a file may have no user.
-    package init(_ text: String) throws(Flaw) {
-        var tried: Set<String> = []
+    ///
+    /// A bad line admits no user, and the others apply, so that a removal always takes effect.
+    package init(_ text: String) {
+        var verdicts: [String: Bool] = [:]
+        var named: Set<String> = []
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         for (number, line) in zip(1..., lines.map { String($0).withoutOuterSpace })
         where !line.isEmpty && !line.hasPrefix("#") {
             // nginx allows a comment as a third field.
             let fields: [String] = line.parts(separatedBy: ":")
-            guard fields.count >= 2, !fields[0].isEmpty else { throw .malformed(line: number) }
-            let hash: String = fields[1]
-            let parts: [String] = hash.parts(separatedBy: "$")
-            guard !hash.hasPrefix("$apr1$") else { throw .apr1(line: number) }
-            // Other hashes are DES, which reads only eight characters of a password.
-            guard parts.count >= 4, parts[0].isEmpty else { throw .unknownHash(line: number) }
-            if parts[1].hasPrefix("2"), Int(parts[2]) ?? 0 > Self.bcryptCostLimit {
-                throw .tooCostly(line: number)
-            }
-            // One trial for each kind and length finds a hash that is cut off.
-            if tried.insert("\(parts[1]) \(hash.utf8.count)").inserted,
-                Self.hash([], like: hash)?.count != hash.utf8.count
-            {
-                let isJoined: Bool = fields.count > 2 && fields[2].hasPrefix("$")
-                throw isJoined ? .joined(line: number) : .unknownHash(line: number)
-            }
-            guard hashes.updateValue(hash, forKey: fields[0]) == nil else {
-                throw .repeated(line: number)
-            }
-            decoy = hash
+            let isRepeated: Bool = !named.insert(fields[0]).inserted
+            let found: Flaw? =
+                Self.flaw(of: fields, line: number, &verdicts)
+                ?? (isRepeated ? .repeated(line: number) : nil)
+            // Of a user's two lines, the first may have the password that was to be replaced.
+            hashes[fields[0]] = found == nil ? fields[1] : nil
+            if found == nil { decoy = fields[1] }
+            flaw = flaw ?? found
         }
+    }
+
+    /// - `verdicts`: whether libcrypt checks the hashes of a kind and length.
+    private static func flaw(of fields: [String], line: Int, _ verdicts: inout [String: Bool])
+        -> Flaw?
+    {
+        guard fields.count >= 2, !fields[0].isEmpty else { return .malformed(line: line) }
+        let hash: String = fields[1]
+        let parts: [String] = hash.parts(separatedBy: "$")
+        guard !hash.hasPrefix("$apr1$") else { return .apr1(line: line) }
+        // Other hashes are DES, which reads only eight characters of a password.
+        guard parts.count >= 4, parts[0].isEmpty else { return .unknownHash(line: line) }
+        if parts[1].hasPrefix("2"), Int(parts[2]) ?? 0 > bcryptCostLimit {
+            return .tooCostly(line: line)
+        }
+        // One trial for each kind and length finds a hash that is cut off.
+        let kind: String = "\(parts[1]) \(hash.utf8.count)"
+        let isUsable: Bool = verdicts[kind] ?? (Self.hash([], like: hash)?.count == hash.utf8.count)
+        verdicts[kind] = isUsable
+        guard !isUsable else { return nil }
+        let isJoined: Bool = fields.count > 2 && fields[2].hasPrefix("$")
+        return isJoined ? .joined(line: line) : .unknownHash(line: line)
     }
 
     var users: [String] { hashes.keys.sorted() }

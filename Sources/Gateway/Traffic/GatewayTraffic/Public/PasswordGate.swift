@@ -119,7 +119,7 @@ final class PasswordGate: Sendable {
     private static let memoryLimit: Int = 16_384
 
     private let state = Mutex(State())
-    private let thread = LazyThread(name: "passwords")
+    private let thread = BlockingPool(name: "passwords")
 
     /// Whether these fields have a password of the present file that is right, or is being checked.
     func mayBeRight(_ fields: HeaderFields, in file: PasswordFile) -> Bool {
@@ -156,17 +156,17 @@ final class PasswordGate: Sendable {
             if state.waiting[attempt]?.append(later) != nil { return nil }
             let ahead: Int = state.lines[source]?.count ?? 0
             guard ahead > 0 || state.lines.count < Self.sourceLimit, ahead < Self.lineLimit,
-                state.waiting.count < Self.waitingLimit, let remote = try? thread.start()
+                state.waiting.count < Self.waitingLimit,
+                ahead > 0 || thread.offer({ self.verifyNext(of: source) })
             else { return .busy }
             state.waiting[attempt] = [later]
             state.lines[source, default: []].append((guess, file.decoy))
-            if ahead == 0 { remote.post { self.verifyNext(of: source, on: $0) } }
             return nil
         }
     }
 
     /// Checks the first guess of a source, and lets the next wait behind the other sources.
-    private func verifyNext(of source: Source, on loop: EventLoop) {
+    private func verifyNext(of source: Source) {
         guard let (guess, decoy) = state.withLock({ $0.lines[source]?.first }) else { return }
         let isRight: Bool =
             PasswordFile.verify(guess.credentials.password, against: guess.hash ?? decoy)
@@ -187,7 +187,7 @@ final class PasswordGate: Sendable {
             if !line.isEmpty { state.lines[source] = line }
             return !line.isEmpty
         }
-        if hasMore { loop.remote.post { self.verifyNext(of: source, on: $0) } }
+        if hasMore { thread.run { self.verifyNext(of: source) } }
         for (waiter, verdict) in verdicts { waiter(verdict) }
     }
 }

@@ -6,9 +6,14 @@ import HTTPServer
 import Reactor
 
 /// Holds a request while its password or login is checked, then passes the client's calls on.
-final class PendingLogin<Verdict: Sendable>: ClientListener {
-    /// Begins the check, and returns its verdict or gives it to the function later.
-    typealias Check = (EventLoop, @escaping @Sendable (Verdict) -> Void) -> Verdict?
+final class PendingLogin: ClientListener {
+    enum Verdict: Sendable {
+        case password(PasswordGate.Verdict)
+        case server(LoginQuestion.Verdict)
+    }
+
+    /// Begins the check, and returns its verdict or gives it to `conclude(_:at:)` later.
+    typealias Check = (EventLoop, LoopAddress) -> Verdict?
 
     private let check: Check
     /// The verdict when the request's time is over.
@@ -42,10 +47,12 @@ final class PendingLogin<Verdict: Sendable>: ClientListener {
     func begin(with client: any Client) {
         let address: LoopAddress = client.loop.admit(self)
         waiting = (client, address)
-        let verdict = check(client.loop) { verdict in
-            address.post { ($0 as? PendingLogin)?.conclude(verdict) }
-        }
-        if let verdict { conclude(verdict) }
+        if let verdict = check(client.loop, address) { conclude(verdict) }
+    }
+
+    /// Any thread may call this.
+    static func conclude(_ verdict: Verdict, at address: LoopAddress) {
+        address.post { ($0 as? PendingLogin)?.conclude(verdict) }
     }
 
     func clientSent(_ content: [UInt8]) {

@@ -2,6 +2,7 @@
 
 import Determinism
 import Findings
+import GatewayACME
 import GatewayCluster
 import GatewayRequests
 import HTTP1
@@ -31,12 +32,12 @@ final class PublicRoute: Sendable {
         init(_ settings: PublicSettings, _ proxy: RequestProxy, after former: SiteTable? = nil) {
             self.former = former
             self.settings = settings
-            sites = SiteTable(
-                settings,
-                .init(route: proxy.traffic.route, tally: proxy.monitor.tally)
-            )
+            let all: [SiteFault] = SiteRuleCheck(settings).flaws
+            var served: PublicSettings = settings
+            served.closedWays = Dictionary(grouping: Set(all.compactMap(\.way)), by: \.place.host)
+            sites = SiteTable(served, .init(route: proxy.traffic.route, tally: proxy.monitor.tally))
             list = SiteList(settings)
-            flaws = SiteRuleCheck(settings).flaws
+            flaws = all.reported
             services = Set(settings.publications.map(\.service))
             strangers = SiteView(settings, isSecure: false)
         }
@@ -106,10 +107,10 @@ final class PublicRoute: Sendable {
     var flaws: [SiteFacts.Flaw] {
         let (rules, now): (Rules, Instant) = (rules.withLock { $0 }, MonotonicClock.now)
         func facts(_ faults: [SiteFault], isLockout: Bool) -> [SiteFacts.Flaw] {
-            faults.prefix(SiteRuleCheck.flawLimit).map {
+            faults.reported.map {
                 let kind: SiteFacts.Flaw.Kind =
                     isLockout ? .lockout : $0.key.isOfGuard ? .openGuard : .other
-                return SiteFacts.Flaw(kind, at: $0.place.text, $0.problem, remedy: $0.remedy)
+                return SiteFacts.Flaw(kind, at: $0.place.text, $0.effect, remedy: $0.remedy)
             }
         }
         let watch: RuleWatch = rules.sites.watch
@@ -241,14 +242,14 @@ final class PublicRoute: Sendable {
         guard let (host, site) = rules.sites.site(of: request.head.fields) else {
             // A browser reuses a connection for each host of its certificate, until it gets 421.
             let status: HTTPStatus = request.isHTTP2 ? HTTPStatus(421) : .notFound
-            return gate.answer(request, rules.strangers, .bare(status), error: "not-found")
+            return gate.answer(request, nil, rules.strangers, .bare(status), error: "not-found")
         }
         let found: SiteRoute? = site.route(to: request.path)
         let view: SiteView = (found ?? site.whole).view(
             isSecure: rules.settings.proxies.isSecure(request)
         )
         func reply(_ response: Response, error: String? = nil) -> StreamedReply {
-            gate.answer(request, view, response, error: error)
+            gate.answer(request, found, view, response, error: error)
         }
         guard let route = found else { return reply(.bare(.badRequest), error: "bad-request") }
         let upgrade: SecureRedirect? = isChallenge ? nil : redirect
@@ -265,10 +266,9 @@ final class PublicRoute: Sendable {
                 )
             )
         }
-        // A password is not asked for in clear text while its site waits for a certificate.
+        // A site that waits for its certificate must not take a login in clear text.
         if let upgrade, !view.isSecure,
-            site.requiresTLS ?? rules.settings.requiresTLS(host)
-                || route.policy.asksForLogin && rules.settings.isOrdered(host)
+            site.requiresTLS ?? rules.settings.requiresTLS(host) || rules.settings.isOrdered(host)
         {
             return reply(upgrade.response(to: request, at: host))
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayACME
 package import GatewayRequests
 package import ServiceRouting
 package import TLS
@@ -27,6 +28,8 @@ package struct PublicSettings: Sendable {
     package var rules: [SitePlace: SiteRule] = [:] {
         didSet { rulesByHost = Dictionary(grouping: rules.map { ($0, $1) }, by: \.place.host) }
     }
+    /// The ways around guards by their hosts; unlike rules, those of a wildcard hold only for it.
+    var closedWays: [String: [OpenWay]] = [:]
     /// The targets of redirected hosts and wildcards.
     package var redirects: [String: HostRedirect] = [:]
     /// The hosts and wildcards that are in maintenance.
@@ -122,7 +125,9 @@ package struct PublicSettings: Sendable {
 
     /// The rules that hold for a host, at any prefix.
     func rules(of host: String) -> [PlacedRule] {
-        rules.isEmpty ? [] : ruleNames(of: host).flatMap { rulesByHost[$0] ?? [] }
+        guard !rules.isEmpty else { return [] }
+        return ruleNames(of: host).flatMap { rulesByHost[$0] ?? [] }
+            + (closedWays[host] ?? []).filter(\.isOpenItself).map(\.rule)
     }
 
     /// The hosts and wildcards that `publish`, `public-redirect` or `site` name.

@@ -9,6 +9,18 @@ import ServiceRouting
 
 /// Leads a visitor's request through the guards of its route, and then to the service.
 struct SiteGate: Sendable {
+    /// A request that has to pass a password or a login server, and where it leads.
+    private final class Arrival {
+        let request: Request
+        let client: RemoteClient
+        let route: SiteRoute
+        let view: SiteView
+
+        init(_ request: Request, _ client: RemoteClient, _ route: SiteRoute, _ view: SiteView) {
+            (self.request, self.client, self.route, self.view) = (request, client, route, view)
+        }
+    }
+
     let passwords = PasswordGate()
     private let proxy: RequestProxy
     private let monitor: RequestMonitor
@@ -28,107 +40,92 @@ struct SiteGate: Sendable {
     ) -> StreamedReply {
         let visitor: SocketAddress? = proxies.address(of: request.client, request.fields)
         guard route.policy.allows(visitor) else {
-            return answer(request, view, .bare(.forbidden), error: "forbidden")
+            return answer(request, route, view, .bare(.forbidden), error: "forbidden")
         }
-        if let visitor, route.policy.hasNetworks {
-            route.watch.noteAdmission(of: request, as: visitor, by: route.policy, behind: proxies)
+        if let visitor, route.policy.hasNetworks,
+            route.watch.findsStranger(in: request, behind: visitor, by: route.policy, proxies)
+        {
+            return answer(request, route, view, .bare(.forbidden), error: "forbidden")
         }
-        func proceed(_ verdict: PasswordGate.Verdict) -> StreamedReply {
-            guard let (response, error) = verdict.refusal(in: route.realm) else {
-                return ask(about: request, client, route, view)
-            }
-            return answer(request, view, response, error: error)
+        guard route.policy.passwords != nil || route.policy.login != nil else {
+            return pass(request, client, route, view)
         }
-        guard let file = route.policy.passwords else { return proceed(.right) }
+        let arrival = Arrival(request, client, route, view)
+        guard let file = route.policy.passwords else { return ask(about: arrival) }
         let source = PasswordGate.Source(visitor, at: route.key)
         if let verdict = passwords.check(request.fields, of: source, in: file, later: nil) {
-            return proceed(verdict)
+            return follow(.password(verdict), arrival)
         }
         let login = PendingLogin(
             holding: proxy.openRequests.add(request.method, from: .listener(request.listener)),
-            overdue: .busy,
-            check: { [passwords] in
-                passwords.check(request.fields, of: source, in: file, later: $1)
+            overdue: .password(.busy),
+            check: { [passwords] _, address in
+                passwords.check(arrival.request.fields, of: source, in: file) {
+                    PendingLogin.conclude(.password($0), at: address)
+                }
+                .map { .password($0) }
             },
-            then: proceed
+            then: { self.follow($0, arrival) }
         )
         return .attach(timeout: proxy.timeout(of: view), login)
     }
 
     /// Passes the request on if the policy's login server admits it; nothing of its body is read.
-    private func ask(
-        about request: Request,
-        _ client: RemoteClient,
-        _ route: SiteRoute,
-        _ view: SiteView
-    ) -> StreamedReply {
+    private func ask(about arrival: Arrival) -> StreamedReply {
+        let (route, view): (SiteRoute, SiteView) = (arrival.route, arrival.view)
         guard let server = route.policy.login, let service = route.login,
             let asking = route.loginView(isSecure: view.isSecure)
         else {
-            return pass(request, client, route, view)
+            return pass(arrival.request, arrival.client, route, view)
         }
         let start: Instant = MonotonicClock.now
-        let login = PendingLogin<LoginQuestion.Verdict>(
-            holding: proxy.openRequests.add(request.method, from: .listener(request.listener)),
-            overdue: .overdue,
-            check: { [proxy] loop, later in
+        let listener: ObjectIdentifier? = arrival.request.listener
+        let login = PendingLogin(
+            holding: proxy.openRequests.add(arrival.request.method, from: .listener(listener)),
+            overdue: .server(.overdue),
+            check: { [proxy] loop, address in
                 let head: Head = asking.question(
-                    about: request,
+                    about: arrival.request,
                     to: server,
                     in: view,
-                    usesOwnName: proxy.traffic.mayUseTLS(server.service)
+                    usesOwnName: proxy.traffic.mayUseTLS(service)
                 )
-                let key: Affinity? = asking.key(of: request)
-                LoginQuestion(on: loop, conclusion: later).ask(
-                    through: proxy.exchange(head, for: request, at: asking, to: service, key: key),
-                    isSticky: key != nil
-                )
+                let key: Affinity? = asking.key(of: arrival.request)
+                let exchange: IngressExchange =
+                    proxy.exchange(head, for: arrival.request, at: asking, to: service, key: key)
+                LoginQuestion(on: loop, for: address).ask(through: exchange, isSticky: key != nil)
                 return nil
             },
-            then: { self.follow($0, request, client, route, view, since: start) }
+            then: { self.follow($0, arrival, since: start) }
         )
         return .attach(timeout: max(proxy.timeout(of: view), proxy.timeout(of: nil)), login)
     }
 
-    /// Does what the login server has said.
+    /// Does what the password file or the login server has said.
     private func follow(
-        _ verdict: LoginQuestion.Verdict,
-        _ request: Request,
-        _ client: RemoteClient,
-        _ route: SiteRoute,
-        _ view: SiteView,
-        since start: Instant
+        _ verdict: PendingLogin.Verdict,
+        _ arrival: Arrival,
+        since start: Instant = .origin
     ) -> StreamedReply {
+        let (route, view): (SiteRoute, SiteView) = (arrival.route, arrival.view)
         switch verdict {
-        case .admitted(let fields):
+        case .password(let verdict):
+            guard let (response, error) = verdict.refusal(in: route.realm) else {
+                return ask(about: arrival)
+            }
+            return answer(arrival.request, route, view, response, error: error)
+        case .server(.admitted(let fields)):
             route.watch.noteLogin(isNotFound: false, by: route.policy)
-            return pass(request, client, route, SiteView(view, admittedWith: fields))
-        case .refused(let response):
+            return pass(arrival.request, arrival.client, route, view.admitting(with: fields))
+        case .server(.refused(let response)):
             let isNotFound: Bool = response.status == .notFound
             route.watch.noteLogin(isNotFound: isNotFound, by: route.policy)
-            if let tally = route.tally, (300..<400).contains(response.status.code),
-                request.isRepeated(by: response.fields, isSecure: view.isSecure)
-            {
-                monitor.noteUnserved(request.client, of: tally, for: .loop)
-            }
             let reason: String? = isNotFound ? "The login server has answered 404." : nil
-            return turnAway(
-                request,
-                view,
-                response,
-                error: "unauthorized",
-                because: reason,
-                since: start
-            )
-        case .unknown(let reason):
-            return turnAway(
-                request,
-                view,
-                view.unavailable(for: request),
-                error: RequestOutcome.loginFailed,
-                because: reason,
-                since: start
-            )
+            return turnAway(arrival, response, error: "unauthorized", because: reason, since: start)
+        case .server(.unknown(let reason)):
+            let response: Response = view.unavailable(for: arrival.request)
+            let error: String = RequestOutcome.loginFailed
+            return turnAway(arrival, response, error: error, because: reason, since: start)
         }
     }
 
@@ -140,11 +137,12 @@ struct SiteGate: Sendable {
         _ view: SiteView
     ) -> StreamedReply {
         if let fixed = route.policy.fixedResponse(to: request) {
-            return answer(request, view, fixed, error: nil)
+            return answer(request, route, view, fixed, error: nil)
         }
         if case .bytes(let count) = request.length, count > route.policy.maxBody {
             return answer(
                 request,
+                route,
                 view,
                 .bare(.contentTooLarge),
                 error: RequestOutcome.bodyTooLarge
@@ -160,15 +158,15 @@ struct SiteGate: Sendable {
         )
     }
 
-    /// Responds in place of an application, with a line in the access log.
+    /// Responds in place of an application; the response is counted and logged all the same.
     func answer(
         _ request: Request,
+        _ route: SiteRoute?,
         _ view: SiteView,
         _ response: Response,
         error: String?
     ) -> StreamedReply {
-        var outcome = RequestOutcome(isVisitors: true)
-        outcome.status = Int(response.status.code)
+        var outcome = RequestOutcome(response, to: request, route, view)
         outcome.words.error = error
         if error == nil, request.method != .head { outcome.bytesOut = response.body.count }
         monitor.note(outcome, of: .request(request, at: view))
@@ -177,16 +175,15 @@ struct SiteGate: Sendable {
 
     /// The same after a question to a login server, whose redirect no cache may keep.
     private func turnAway(
-        _ request: Request,
-        _ view: SiteView,
+        _ arrival: Arrival,
         _ response: Response,
         error: String,
         because reason: String? = nil,
         since start: Instant
     ) -> StreamedReply {
-        var outcome = RequestOutcome(isVisitors: true)
+        let (request, view): (Request, SiteView) = (arrival.request, arrival.view)
+        var outcome = RequestOutcome(response, to: request, arrival.route, view)
         outcome.start = start
-        outcome.status = Int(response.status.code)
         outcome.words.error = error
         if error != RequestOutcome.loginFailed, request.method != .head {
             outcome.bytesOut = response.body.count
@@ -196,5 +193,20 @@ struct SiteGate: Sendable {
         var shown: Response = view.applied(to: response)
         shown.fields.set("Cache-Control", "no-store")
         return .now(shown)
+    }
+}
+
+extension RequestOutcome {
+    /// Begins the outcome of a response that the gateway makes itself.
+    fileprivate init(
+        _ response: Response,
+        to request: Request,
+        _ route: SiteRoute?,
+        _ view: SiteView
+    ) {
+        let status = Int(response.status.code)
+        self.init(site: route?.tally, visit: view.visit(of: request), isVisitors: true)
+        self.status = status
+        visit.isLoop = request.isLoop(status, response.fields, isSecure: view.isSecure)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Findings
+import GatewayACME
 import ServiceRouting
 import TLS
 import TextForms
@@ -12,6 +13,8 @@ struct SiteList: Sendable {
         let stickiness: Stickiness?
     }
 
+    private static let headerRule: String = SiteRuleKey.requestHeader.rawValue
+
     /// By host or wildcard, and by prefix; a redirected host has no routes.
     private var routes: [String: [String: Route]] = [:]
     /// By host or wildcard, and by prefix: `SitePolicy.digests` of each place with a rule.
@@ -22,7 +25,8 @@ struct SiteList: Sendable {
     private(set) var guarded: Set<String> = []
     /// The login servers of each host or wildcard.
     private var logins: [String: Set<String>] = [:]
-    private(set) var isSticky: Bool = false
+    /// Some of the names that each service gets as `Host`.
+    private(set) var hostsByService: [String: [String]] = [:]
     /// The digest of `text`; `nil` without sites.
     private(set) var tag: String?
 
@@ -41,7 +45,6 @@ struct SiteList: Sendable {
             let stickiness: Stickiness? = settings.stickiness[site.service]
             routes[site.host, default: [:]][site.prefix] =
                 Route(service: site.service.text, stickiness: stickiness)
-            isSticky = isSticky || stickiness != nil
         }
         for host in Set(routes.keys).union(settings.rulesByHost.keys) {
             for (place, _) in settings.rules(of: host) {
@@ -50,14 +53,29 @@ struct SiteList: Sendable {
             }
         }
         adoptCertificates(of: settings)
+        findHosts()
+    }
+
+    /// Leaves out wildcards, and the places at which a rule about headers may set another `Host`.
+    private mutating func findHosts() {
+        for (host, routes) in routes.sorted(by: { $0.key < $1.key }) where !host.hasPrefix("*") {
+            for (prefix, route) in routes
+            where Self.route(to: prefix, among: policies(of: host))?[Self.headerRule] == nil {
+                let known: [String] = hostsByService[route.service] ?? []
+                guard known.count < SiteNames.limit, known.last != host else { continue }
+                hostsByService[route.service] = known + [host]
+            }
+        }
     }
 
     /// Takes the certificates of settings that have the same sites.
     mutating func adoptCertificates(of settings: PublicSettings) {
         if settings.identity != nil || settings.acme != nil {
             // A host whose order fails, or whose file is unusable, has a finding of its own.
-            let names: Set<String> = settings.orderedHosts.union(settings.hostsAwaitingCertificate)
-                .union(settings.certificates.all.flatMap(\.hosts))
+            let names: Set<String> = settings.certificateNeeds.orderedHosts.union(
+                settings.hostsAwaitingCertificate
+            )
+            .union(settings.certificates.all.flatMap(\.hosts))
             certified = names.filter { $0.hasPrefix("*") || routes(of: $0) != nil }
         }
         if !isEmpty { tag = Self.digest(of: Array(text.utf8)) }
@@ -95,6 +113,7 @@ struct SiteList: Sendable {
         }
         certified = names
         tag = Self.digest(of: text)
+        findHosts()
     }
 
     var isEmpty: Bool { routes.isEmpty }

@@ -39,6 +39,8 @@ final class SitePolicy: Sendable {
     let isGuarded: Bool
     /// For each key of a guard, the rule that sets it or turns it off.
     let sources: [SiteRuleKey: SitePlace]
+    /// Whether the rule with `allow` is `intended`, and so admits all clients of a listed proxy.
+    let admitsProxies: Bool
     /// Whether the application still gets the challenges of ACME that `answer` covers.
     private let sparesChallenges: Bool
     private let allowed: [NetworkPrefix]?
@@ -72,6 +74,7 @@ final class SitePolicy: Sendable {
         compresses = rules.compactMap(\.compresses).last ?? false
         passwords = rules.compactMap(\.passwords).last ?? nil
         allowed = rules.compactMap(\.allowed).last
+        admitsProxies = rules.last { $0.allowed != nil }?.isIntended == true
         guards = Self.guards(of: rules)
         isGuarded = !guards.isEmpty
         let byName = Dictionary(rules.flatMap(\.headers).map { ($0.name.lowercased(), $0) }) { $1 }
@@ -164,8 +167,6 @@ final class SitePolicy: Sendable {
 
     var hasNetworks: Bool { allowed != nil }
     var isHidden: Bool { answer?.isRefusal == true }
-    /// Whether a visitor proves who it is, which should not happen in clear text.
-    var asksForLogin: Bool { passwords != nil || login != nil }
 
     func hasSameGuards(as other: SitePolicy) -> Bool { guards == other.guards }
 
@@ -190,6 +191,11 @@ final class SitePolicy: Sendable {
         return Response(HTTPStatus(308), fields: ["Location": strippedPrefix + "/" + query])
     }
 
+    /// Whether a folder may compress; it does not see the headers that would forbid that here.
+    var letsFoldersCompress: Bool {
+        compresses && !headers.contains { $0.isEncoding || $0.value.contains("no-transform") }
+    }
+
     var hasHeaders: Bool { !headers.isEmpty }
 
     func applied(to response: consuming Response) -> Response {
@@ -198,9 +204,14 @@ final class SitePolicy: Sendable {
         return response
     }
 
-    func apply(to fields: inout HeaderFields, of status: HTTPStatus) {
+    func apply(to fields: inout HeaderFields, of status: HTTPStatus, isFallback: Bool = false) {
         fields.reserve(256)
         for header in headers {
+            // The rule is meant for the file that is missing.
+            if isFallback, header.isAboutContent { continue }
+            if header.isEncoding, status.code / 100 != 2 || fields.contains(header.name) {
+                continue
+            }
             fields.remove(header.name)
             let value: String = status.code >= 400 ? header.valueForErrors : header.value
             if !value.isEmpty { fields.append(header.name, value) }
@@ -246,6 +257,13 @@ final class SitePolicy: Sendable {
 }
 
 extension SiteRule.Header {
+    /// Whether the header says what the content is, or allows a cache to keep it.
+    fileprivate var isAboutContent: Bool {
+        let isForCaches: Bool = valueForErrors != value || name.lowercased() == "cache-control"
+        return isForCaches && !value.contains("no-store") && !value.contains("no-cache")
+            || isEncoding || ["content-type", "content-disposition"].contains(name.lowercased())
+    }
+
     /// A cache must not keep an error for as long as the page, or it would outlast its cause.
     fileprivate var valueForErrors: String {
         let name: String = name.lowercased()

@@ -61,7 +61,7 @@ package struct SiteRule: Equatable, Sendable {
     package struct Header: Equatable, Sendable {
         /// The names that say how a response is read, or that the connection writes itself.
         private static let reserved: Set<String> = [
-            "connection", "content-encoding", "content-length", "content-range", "date",
+            "connection", "content-length", "content-range", "date",
             "keep-alive",
             "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade", "x-request-id",
         ]
@@ -72,14 +72,19 @@ package struct SiteRule: Equatable, Sendable {
         package let name: String
         /// Empty to remove the header.
         package let value: String
+        /// Whether it labels files that are stored compressed; it never replaces an encoding.
+        let isEncoding: Bool
 
         package init(_ name: String, _ value: String) {
             self.name = name
             self.value = value
+            isEncoding = name.lowercased() == "content-encoding"
         }
 
         package var isScriptName: Bool { name.lowercased() == Self.scriptName }
-        package var isReserved: Bool { Self.reserved.contains(name.lowercased()) }
+        package var isReserved: Bool {
+            Self.reserved.contains(name.lowercased()) || isEncoding && value.isEmpty
+        }
     }
 
     package var maxBody: Int?

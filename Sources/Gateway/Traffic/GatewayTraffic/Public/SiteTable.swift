@@ -84,7 +84,11 @@ struct SiteTable: Sendable {
         let isInMaintenance: Bool?
         /// Whether a prefix has other guards than the whole host.
         private let hasGuardedPrefix: Bool
+        /// `nil` if every path needs `checkedRoute`.
+        private let screen: PathScreen?
         private let suffixGuards: [SuffixGuard]
+        /// The routes that refuse the path of a folder, and no path below it.
+        private let closedFolders: [SiteRoute]
 
         fileprivate init(
             _ host: String,
@@ -105,6 +109,12 @@ struct SiteTable: Sendable {
             suffixGuards = SuffixGuard.all(among: routes) {
                 SiteRoute(host, $0, among: places, settings, lookup, adding: $1)
             }
+            closedFolders = (settings.closedWays[host] ?? []).compactMap { way in
+                way.place.folderOfIndex.map {
+                    SiteRoute(host, $0, among: places, settings, lookup, adding: [way.rule])
+                }
+            }
+            screen = closedFolders.isEmpty ? PathScreen(routes) : nil
         }
 
         /// The same routes with other certificates.
@@ -114,7 +124,9 @@ struct SiteTable: Sendable {
             requiresTLS = host.hasPrefix("*") ? nil : settings.requiresTLS(host)
             isInMaintenance = site.isInMaintenance
             hasGuardedPrefix = site.hasGuardedPrefix
+            screen = site.screen
             suffixGuards = site.suffixGuards
+            closedFolders = site.closedFolders
         }
 
         var whole: SiteRoute { routes[routes.count - 1] }
@@ -126,7 +138,16 @@ struct SiteTable: Sendable {
         func route(to path: @autoclosure () -> String) -> SiteRoute? {
             guard routes.count > 1 else { return routes[0] }
             let path: String = path()
-            let route: SiteRoute = routes.first { ProxyPath.isBelow(path, $0.prefix) } ?? whole
+            return screen?.passes(path) == true ? literalRoute(to: path) : checkedRoute(to: path)
+        }
+
+        private func literalRoute(to path: String) -> SiteRoute {
+            routes.first { ProxyPath.isBelow(path, $0.prefix) } ?? whole
+        }
+
+        /// The same as `route`, for any path.
+        func checkedRoute(to path: String) -> SiteRoute? {
+            let route: SiteRoute = literalRoute(to: path)
             guard route.key != nil, hasGuardedPrefix || LoosePath.mayDiffer(from: path) else {
                 return route
             }
@@ -141,7 +162,7 @@ struct SiteTable: Sendable {
                 return nil
             }
             guard let suffixed = suffixGuards.first(where: { $0.covers(lower, of: route) }) else {
-                return route
+                return closedFolders.first { $0.loose?.lowercased == lower } ?? route
             }
             return suffixed.route
         }

@@ -20,6 +20,8 @@ final class SiteView: Sendable {
     private static var pseudonym: String { "pingd-public" }
     /// How many public listeners a request may pass; one site may hand a request to another.
     private static let passes: Int = 4
+    private static let methodField = PreparedName("X-Forwarded-Method")
+    private static let uriField = PreparedName("X-Forwarded-Uri")
     /// These claim no identity, but prove one; so a visitor's own reach the login server.
     private static let credentials: [[UInt8]] =
         ["Authorization", "Cookie"].map(HeaderFields.canonical)
@@ -39,8 +41,8 @@ final class SiteView: Sendable {
     private let ownFields: HeaderFields
     /// The names that a visitor may not send, in the form of `HeaderFields.canonical`.
     let withheld: Set<[UInt8]>
-    /// Those of them that a login server sets, and so does not get either.
-    private let identities: Set<[UInt8]>
+    /// What a login server does not get: `conditions`, and those of `withheld` that it sets.
+    private let notAsked: Set<[UInt8]>
     /// What a login server has said of one request's visitor.
     private let granted: HeaderFields?
     /// The cookies that a login server has renewed for one request.
@@ -68,24 +70,30 @@ final class SiteView: Sendable {
             own.append(.pingdTimeout, "\(timeout.nanoseconds / 1_000_000)")
         }
         if let prefix = policy.strippedPrefix { own.append(.pingdPrefix, prefix) }
+        if self.policy.letsFoldersCompress { own.append(FileCoding.wish, "1") }
         ownFields = own
         let listed = Set<[UInt8]>(identities.map(HeaderFields.canonical))
-        self.identities = listed.subtracting(Self.credentials)
+        notAsked = listed.subtracting(Self.credentials).union(Self.conditions)
         let replaced: [String] =
             policy.requestHeaders.map(\.name) + (policy.login == nil ? [] : policy.loginHeaders)
         withheld = listed.union(replaced.map(HeaderFields.canonical))
         (granted, renewedCookies) = (nil, nil)
     }
 
-    /// The view for one request, after a login server has admitted it with these fields.
-    init(_ view: SiteView, admittedWith granted: HeaderFields) {
+    private init(_ view: SiteView, admittedWith granted: HeaderFields) {
         (policy, isSecure, proxies, pages) = (view.policy, view.isSecure, view.proxies, view.pages)
-        (hostPasswords, cookie, identities) = (view.hostPasswords, view.cookie, view.identities)
+        (hostPasswords, cookie, notAsked) = (view.hostPasswords, view.cookie, view.notAsked)
         (isStickyByAddress, ownFields, withheld) = (
             view.isStickyByAddress, view.ownFields, view.withheld
         )
         self.granted = granted.only(view.policy.loginHeaders)
-        renewedCookies = granted.only(["Set-Cookie"])
+        renewedCookies = granted.contains(.setCookie) ? granted.only(["Set-Cookie"]) : nil
+    }
+
+    /// The view for a request that a login server has admitted with these fields.
+    func admitting(with granted: HeaderFields) -> SiteView {
+        let hasNews: Bool = !policy.loginHeaders.isEmpty || granted.contains(.setCookie)
+        return hasNews ? SiteView(self, admittedWith: granted) : self
     }
 
     /// The client's IP address as a trusted proxy has given it.
@@ -93,15 +101,7 @@ final class SiteView: Sendable {
         proxies.contains(request.client) ? proxies.visitor(in: request.fields) : nil
     }
 
-    /// Tells visitors apart, also behind a trusted proxy, whose list of them is not parsed for it.
-    func visitorDigest(of request: borrowing Request) -> UInt64 {
-        let client: SocketAddress = request.client
-        var digest: UInt64 = client.visitorDigest
-        if request.head.fields.contains(.forwardedFor), proxies.contains(client) {
-            request.head.fields.withValue(of: .forwardedFor) { digest = $0.hash | 1 }
-        }
-        return digest
-    }
+    func visit(of request: borrowing Request) -> Visit { Visit(of: request, behind: proxies) }
 
     // MARK: The request
 
@@ -167,7 +167,7 @@ final class SiteView: Sendable {
     private func address(of request: Request) -> String? {
         let address: SocketAddress? = proxies.address(of: request.client, request.fields)
         if case .unix = address { return nil }
-        return address?.unmapped.host
+        return proxies.contains(request.client) ? address?.unmapped.host : request.clientHost
     }
 
     private func applyRules(to fields: inout HeaderFields) {
@@ -190,15 +190,13 @@ final class SiteView: Sendable {
         in site: SiteView,
         usesOwnName: Bool
     ) -> Head {
-        var head = Head(.get, server.target, fields: request.fields.passedOn(in: HeaderFields()))
+        let spare: HeaderFields = ExchangePool.ofThisLoop.spareFields.take()
+        var head = Head(.get, server.target, fields: request.fields.passedOn(in: spare))
         head.drop(.answered | .ofNodes | .forwarding | .host)
         head.dropForgeries(isFromProxy: false, mayChangePath: false)
-        let authority: String = request.fields[.host] ?? SiteTable.missingHost
-        let host: String =
-            SiteTable.host(of: authority)
-            + (HostPort(authority: authority).port.map { ":" + $0 } ?? "")
+        let host: String = Self.canonical(request.fields[.host] ?? SiteTable.missingHost)
         head.changeFields { fields in
-            fields.remove(spellingsOf: site.identities.union(Self.notAsked))
+            fields.remove(spellingsOf: site.notAsked)
             if site.policy.passwords != nil || site.hasPasswordOfHost(request.fields) {
                 fields.remove(.authorization)
             }
@@ -208,8 +206,8 @@ final class SiteView: Sendable {
             }
             cookie?.remove(from: &fields)
             fields.append(.forwardedHost, host)
-            fields.append("X-Forwarded-Method", request.method.name)
-            fields.append("X-Forwarded-Uri", request.head.target)
+            request.method.name.withBytes { fields.append(Self.methodField, $0) }
+            request.head.withTarget { fields.append(Self.uriField, $0) }
             if let address = address(of: request) {
                 fields.append(.forwardedFor, address)
                 fields.append(.realIP, address)
@@ -219,15 +217,27 @@ final class SiteView: Sendable {
         return head
     }
 
+    /// In lower case, and without a dot behind the name.
+    private static func canonical(_ authority: String) -> String {
+        let isPlain: Bool = authority.withBytes { bytes in
+            bytes.indices.allSatisfy { index in
+                let ends: Bool = index + 1 == bytes.count || bytes[index + 1] == UInt8(ascii: ":")
+                return bytes[index] &- 0x41 >= 26 && (!ends || bytes[index] != UInt8(ascii: "."))
+            }
+        }
+        if isPlain, authority.utf8.last != UInt8(ascii: ":") { return authority }
+        return SiteTable.host(of: authority)
+            + (HostPort(authority: authority).port.map { ":" + $0 } ?? "")
+    }
+
     /// These speak of the application's resource, and would change the login server's status.
-    private static let notAsked = Set<[UInt8]>(
+    private static let conditions = Set<[UInt8]>(
         [
             "If-Match", "If-Modified-Since", "If-None-Match", "If-Range", "If-Unmodified-Since",
             "Range", "X-Original-Method",
         ].map(HeaderFields.canonical)
     )
 
-    /// Counts `Via` too, in which 0.4.0 writes the name.
     private static func isInLoop(_ fields: HeaderFields) -> Bool {
         guard fields.contains(.cdnLoop) || fields.contains(.via) else { return false }
         return (fields.values(of: .cdnLoop) + fields.values(of: .via))
@@ -258,9 +268,10 @@ final class SiteView: Sendable {
     ///
     /// Sets the cookie only if it changes, so that a late response cannot undo a move.
     func prepare(_ head: inout Head, to request: Request, home: () -> InstanceKey?) {
+        let isFallback: Bool = policy.hasHeaders && head.fields.contains(FileReply.fallbackMark)
         head.drop(Self.hidden)
         if policy.hasHeaders, case let status = head.status {
-            head.changeFields { policy.apply(to: &$0, of: status) }
+            head.changeFields { policy.apply(to: &$0, of: status, isFallback: isFallback) }
         }
         if renewedCookies != nil { head.changeFields(addRenewedCookies) }
         guard let cookie, let instance = home(),
@@ -297,7 +308,7 @@ final class SiteView: Sendable {
 
     /// The last cookie of a name wins, and the application's is the newer one, as at a logout.
     private func addRenewedCookies(to fields: inout HeaderFields) {
-        guard let renewedCookies, renewedCookies.contains(.setCookie) else { return }
+        guard let renewedCookies else { return }
         let own: HeaderFields = fields.only(["Set-Cookie"])
         fields.remove(.setCookie)
         fields.append(contentsOf: renewedCookies)

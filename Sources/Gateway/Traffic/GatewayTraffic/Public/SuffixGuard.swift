@@ -3,13 +3,25 @@
 import ServiceRouting
 import Wire
 
-/// Gives `PREFIX.SUFFIX` the guards of `PREFIX`, in addition to its own.
+/// Gives `PREFIX.SUFFIX` the guards of `PREFIX`, and `PAGE` those of `PAGE.html`, beside its own.
 ///
-/// Rails serves the page `/admin` as `/admin.html` too. A refusal of that spelling would break
-/// `/admin.css`, so the request keeps its service and its other rules, and gets only the guards.
+/// Rails and folders serve `/admin` and `/admin.html` as one page. A refusal of the other spelling
+/// would break `/admin.css`, so the request keeps its service and rules, and gets only the guards.
 struct SuffixGuard: Sendable {
-    /// The guarded prefix, in lower case.
-    private let stem: LoosePath
+    /// Another spelling of a guarded prefix, in lower case.
+    private enum Spelling: Sendable {
+        case anySuffix(of: LoosePath)
+        case withoutHTML(LoosePath)
+
+        func covers(_ path: LoosePath) -> Bool {
+            switch self {
+            case .anySuffix(let stem): path.addsSuffix(to: stem)
+            case .withoutHTML(let page): path == page
+            }
+        }
+    }
+
+    private let spelling: Spelling
     /// The route that the path has by whole segments.
     private let plain: SiteRoute
     /// `nil` if both have a login of their own, so that no request can pass both.
@@ -26,13 +38,18 @@ struct SuffixGuard: Sendable {
             let parent: SiteRoute? = routes.first {
                 ProxyPath.isBelow(guarded.prefix + ".", $0.prefix)
             }
-            for plain in routes
-            where plain === parent || plain.loose?.lowercased.addsSuffix(to: stem) == true {
-                guard plain.leadsToApplication(of: guarded) else { continue }
-                let added = rules(of: guarded.policy, for: plain.policy, at: stem)
+            var others: [(SiteRoute, Spelling)] = routes.filter {
+                $0 === parent || $0.loose?.lowercased.addsSuffix(to: stem) == true
+            }.map { ($0, .anySuffix(of: stem)) }
+            if let page = stem.withoutHTML {
+                others += routes.filter { $0.loose.map { page.isBelow($0.lowercased) } == true }
+                    .map { ($0, .withoutHTML(page)) }
+            }
+            for (plain, spelling) in others where plain.leadsToApplication(of: guarded) {
+                let added = rules(of: guarded.policy, for: plain.policy, at: spelling)
                 guard added?.isEmpty != true else { continue }
                 let route: SiteRoute? = added.map { make(plain.prefix, $0) }
-                found.append(SuffixGuard(stem: stem, plain: plain, route: route))
+                found.append(SuffixGuard(spelling: spelling, plain: plain, route: route))
             }
         }
         return found
@@ -40,20 +57,22 @@ struct SuffixGuard: Sendable {
 
     /// `path` is in lower case.
     func covers(_ path: LoosePath, of route: SiteRoute) -> Bool {
-        plain === route && path.addsSuffix(to: stem)
+        plain === route && spelling.covers(path)
     }
 
     /// The rules that give `plain` the guards of `guarded`; `nil` if it would lose one of its own.
-    private static func rules(of guarded: SitePolicy, for plain: SitePolicy, at stem: LoosePath)
+    private static func rules(of guarded: SitePolicy, for plain: SitePolicy, at spelling: Spelling)
         -> [PublicSettings.PlacedRule]?
     {
         var added: [PublicSettings.PlacedRule] = []
         for (key, wanted) in guarded.guards where plain.guards[key] != wanted {
-            // A rule for the name with its suffix has the last word.
+            // A rule for the other spelling has the last word.
             let own: LoosePath? = plain.sources[key].flatMap { LoosePath($0.prefix) }
-            guard own?.lowercased.addsSuffix(to: stem) != true, let place = guarded.sources[key]
+            guard own.map({ spelling.covers($0.lowercased) }) != true,
+                let place = guarded.sources[key]
             else { continue }
             var rule = SiteRule()
+            rule.isIntended = guarded.admitsProxies
             switch (wanted, plain.guards[key]) {
             case (.networks(let one), .networks(let other)?): rule.allowed = common(one, other)
             case (_, .some): return nil

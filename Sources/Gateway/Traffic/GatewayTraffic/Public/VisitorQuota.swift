@@ -22,9 +22,10 @@ final class VisitorQuota: ConnectionQuota {
         var settings = PublicSettings()
         var connections = Counts()
         var streams = Counts()
+        /// The limit of one address; 0 for none.
+        var each: Int = 0
 
         func refusal(of peer: SocketAddress, among counts: Counts) -> ServerProblem? {
-            let each: Int = settings.connectionsPerAddress
             if let network = VisitorQuota.network(of: peer), each > 0,
                 counts.byNetwork[network, default: 0] >= each, !settings.proxies.contains(peer),
                 !settings.balancers.contains(peer)
@@ -38,9 +39,19 @@ final class VisitorQuota: ConnectionQuota {
     private let descriptors: DescriptorBudget
     private let state = Mutex(State())
 
-    init(_ descriptors: DescriptorBudget) { self.descriptors = descriptors }
+    init(_ descriptors: DescriptorBudget) {
+        self.descriptors = descriptors
+        adopt(PublicSettings())
+    }
 
-    func adopt(_ settings: PublicSettings) { state.withLock { $0.settings = settings } }
+    /// One address gets at most half of all, where each connection and each stream opens a file.
+    func adopt(_ settings: PublicSettings) {
+        let share: Int = max(1, min(settings.connections / 2, descriptors.forVisitors / 6))
+        state.withLock { state in
+            state.settings = settings
+            state.each = min(settings.connectionsPerAddress, share)
+        }
+    }
 
     func refusal(of peer: SocketAddress) -> ServerProblem? {
         state.withLock { state in

@@ -2,6 +2,7 @@
 
 package import Counting
 import Determinism
+import GatewayAPI
 import GatewayCluster
 import Memberlist
 import Reactor
@@ -32,7 +33,7 @@ final class RequestMonitor: NodeFeature {
     private let log: AccessLog
     private let tallies = Mutex(TrafficTable())
     private let sites = ObjectRegistry<SiteKey, SiteTally>()
-    private let failed = Mutex(FailedRequests())
+    private let notable = Mutex(RequestLog())
     private let flaps = Mutex(FlapTable())
     private let visitors = Mutex(VisitorTotals())
     private let strangers = Mutex(VisitorWatch())
@@ -45,10 +46,7 @@ final class RequestMonitor: NodeFeature {
     var readings: Readings { Readings(Self.metrics, of: self) }
     var table: TrafficTable { tallies.withLock { $0 } }
     var visitorTotals: VisitorTotals { visitors.withLock { $0 } }
-
-    var latestFailures: [FailedRequests.Entry] {
-        failed.withLock { $0 }.latest(at: UnixTime.now.milliseconds)
-    }
+    var requestLog: RequestLog { notable.withLock { $0 } }
 
     func tally(of site: SiteKey) -> SiteTally { sites.object(for: site) { SiteTally(site) } }
 
@@ -60,38 +58,52 @@ final class RequestMonitor: NodeFeature {
     }
 
     /// Takes a request or a connection that has ended.
-    func note(
-        _ outcome: borrowing RequestOutcome,
-        of subject: @autoclosure () -> AccessRecord.Subject
-    ) {
-        if !outcome.isCounted { count(outcome) }
+    func note(_ outcome: RequestOutcome, of subject: @autoclosure () -> AccessRecord.Subject) {
+        if count(outcome) { record(outcome, of: subject()) }
+    }
+
+    /// The first half of `note`, which copies nothing; returns whether `record` must follow.
+    func count(_ outcome: borrowing RequestOutcome) -> Bool {
+        guard !outcome.isCounted else { return log.isWanted }
+        let result: RequestResult = outcome.result
+        count(result, of: outcome)
+        return RequestLog.wants(result) || log.isWanted
+    }
+
+    /// Adds a request to the list of failed and slow ones, and to the access log, as they want it.
+    @inline(never)
+    func record(_ outcome: RequestOutcome, of subject: AccessRecord.Subject) {
+        let result: RequestResult = outcome.result
+        if !outcome.isCounted, RequestLog.wants(result),
+            !outcome.isLoginQuestion || result.failure != nil
+        {
+            let entry = RequestLog.Entry(result, of: outcome, subject)
+            notable.withLock { $0.add(entry) }
+        }
         if log.isWanted, !outcome.isLoginQuestion {
-            log.add(AccessRecord(subject: subject(), outcome: copy outcome))
+            log.add(AccessRecord(subject: subject, outcome: outcome))
         }
     }
 
     /// Counts an attempt that has failed, and whose request goes to another instance.
-    func noteRetried(at instance: TrafficSeries, for site: SiteKey?, after failure: RequestFailure)
-    {
-        remember(failure, at: instance.key, for: site, isRepeated: true)
-        add(RequestResult(status: 0, failure: failure), to: instance, at: MonotonicClock.now)
-    }
-
-    /// Takes a request that has no response yet, or whose client has given up.
-    func note(_ wait: LongWait, of outcome: borrowing RequestOutcome) {
-        guard let service = outcome.service else { return }
-        let (visit, now): (Visit, Instant) = (outcome.visit, MonotonicClock.now)
-        let isNews: Bool =
-            outcome.site?.tally.withLock { $0.note(wait, of: visit, at: now) }
-            ?? tallies.withLock { $0.note(wait, of: visit, to: service.key, at: now) }
-        if isNews { onset.yield() }
+    func noteRetried(
+        _ outcome: RequestOutcome,
+        of subject: AccessRecord.Subject,
+        after failure: RequestFailure
+    ) {
+        guard outcome.service != nil, let instance = outcome.instance else { return }
+        var result = RequestResult(status: 0, failure: failure)
+        result.visit = outcome.visit
+        add(result, to: instance, at: MonotonicClock.now)
+        var entry = RequestLog.Entry(result, of: outcome, subject)
+        entry.request.repeated = true
+        notable.withLock { [entry] in $0.add(entry) }
     }
 
     /// Takes a visitor whose connection has ended before a request; `site` is `nil` if not known.
     func noteUnserved(_ client: SocketAddress, of site: SiteTally?, for reason: VisitorWatch.Reason)
     {
-        var visit = Visit()
-        visit.visitor = client.visitorDigest
+        let visit = Visit(of: client)
         let now: Instant = MonotonicClock.now
         let isNews: Bool =
             site?.tally.withLock { $0.note(.unserved(reason), of: visit, at: now) }
@@ -112,26 +124,21 @@ final class RequestMonitor: NodeFeature {
         if isFlapping { onset.yield() }
     }
 
-    func count(_ outcome: borrowing RequestOutcome) {
-        if outcome.isVisitors { visitors.withLock { $0.add(status: outcome.status) } }
-        guard let service = outcome.service else { return }
+    func count(_ result: RequestResult, of outcome: borrowing RequestOutcome) {
         let now: Instant = MonotonicClock.now
-        var result = RequestResult(status: outcome.status ?? 0, failure: outcome.failure)
-        let response = outcome.response
-        if let response {
-            result.setWait(nanoseconds: response.at.nanoseconds - outcome.start.nanoseconds)
+        var result: RequestResult = result
+        if outcome.isVisitors { visitors.withLock { $0.add(result.end) } }
+        if let site = outcome.site {
+            if site.tally.withLock({ $0.add(result, at: now) }) { onset.yield() }
+            // The site has judged these, and its service must not report them again.
+            (result.visit.isLoop, result.visit.hasGivenUp) = (false, false)
         }
-        result.visit = outcome.visit
-        if outcome.site?.tally.withLock({ $0.add(result, at: now) }) == true { onset.yield() }
-        // Only a site tells its visitors and pages apart.
-        result.visit = Visit(isChange: outcome.visit.isChange)
+        guard let service = outcome.service else { return }
         add(result, to: service, at: now)
-        if let failure = result.failure {
-            remember(failure, at: (outcome.instance ?? service).key, for: outcome.site?.key)
-        }
         guard let instance = outcome.instance else { return }
+        result.visit.hasGivenUp = false
         // The time that another instance has wasted does not count against this one.
-        if let response, let start = response.attempt, start != outcome.start {
+        if let response = outcome.response, let start = response.attempt, start != outcome.start {
             result.setWait(nanoseconds: response.at.nanoseconds - start.nanoseconds)
         }
         add(result, to: instance, at: now)
@@ -142,18 +149,6 @@ final class RequestMonitor: NodeFeature {
             series.bookmark.withLock { table.add(result, to: series.key, &$0, at: now) }
         }
         if beginsToFail { onset.yield() }
-    }
-
-    private func remember(
-        _ failure: RequestFailure,
-        at key: TrafficKey,
-        for site: SiteKey?,
-        isRepeated: Bool = false
-    ) {
-        var entry = FailedRequests.Entry(at: UnixTime.now.milliseconds, key, failure)
-        entry.site = site?.place
-        entry.isRepeated = isRepeated
-        failed.withLock { $0.add(entry) }
     }
 
     /// Forgets the instances that are gone, and returns the rest; each self-check calls it.
@@ -170,7 +165,7 @@ final class RequestMonitor: NodeFeature {
         flaps.withLock { $0.prune(at: seen.time) }
         seen.table = table
         seen.flaps = flaps.withLock { $0 }
-        for site in sites.all { seen.sites[site.key] = site.tally.withLock(\.visitors) }
+        for site in sites.all { seen.sites[site.key] = site.tally.withLock { $0 } }
         seen.strangers = strangers.withLock { $0 }
         return seen
     }
@@ -187,7 +182,7 @@ final class TrafficSeries: Sendable {
 /// Counts the requests of one site, also over reloads.
 final class SiteTally: Sendable {
     let key: SiteKey
-    fileprivate let tally = Mutex(RequestTally())
+    fileprivate let tally = Mutex(RequestTally(isOfSite: true))
 
     init(_ key: SiteKey) { self.key = key }
 }

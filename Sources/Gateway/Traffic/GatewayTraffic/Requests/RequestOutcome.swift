@@ -73,7 +73,9 @@ extension RequestOutcome {
 
     /// Blames a login server whose question was given up; the gateway is its only client.
     mutating func blameLoginServer() {
-        guard [Self.clientLeft, "timeout", "upstream-timeout"].contains(words.error) else { return }
+        guard let error = words.error,
+            [Self.clientLeft, "timeout", "upstream-timeout"].contains(error)
+        else { return }
         words.error = Self.loginFailed
         words.reason = FailureReason(LoginQuestion.limits)
     }
@@ -89,16 +91,15 @@ extension RequestOutcome {
     }
 
     /// Notes a failed attempt whose request goes on, and counts it against the present `instance`.
-    mutating func noteRetry(after problem: Problem, _ monitor: RequestMonitor) {
+    mutating func noteRetry(
+        after problem: Problem,
+        of subject: AccessRecord.Subject,
+        _ monitor: RequestMonitor
+    ) {
         let reason = FailureReason(problem.body.detail)
         words.retriedAfter =
             words.retriedAfter.map { "\($0) \(reason.sentence)" } ?? reason.sentence
-        guard service != nil, let instance else { return }
-        monitor.noteRetried(
-            at: instance,
-            for: site?.key,
-            after: RequestFailure(problem.body.code, reason)
-        )
+        monitor.noteRetried(self, of: subject, after: RequestFailure(problem.body.code, reason))
     }
 
     /// Notes that the application has begun its response, or has accepted a connection.
@@ -107,7 +108,20 @@ extension RequestOutcome {
     mutating func respond(attemptedAt start: Instant?, isStream: Bool, _ monitor: RequestMonitor) {
         response = (MonotonicClock.now, start)
         isCounted = isStream
-        if isStream { monitor.count(self) }
+        if isStream { monitor.count(result, of: self) }
+    }
+
+    /// How the request counts.
+    var result: RequestResult {
+        // The gateway's own refusals have an error too, for which no service is to blame.
+        var result = RequestResult(status: status ?? 0, failure: service == nil ? nil : failure)
+        result.visit = visit
+        if let response {
+            result.setWait(nanoseconds: response.at.nanoseconds - start.nanoseconds)
+        } else if result.failure == nil, status == nil || result.end == .failed && isClientsFault {
+            result.end = .abandoned
+        }
+        return result
     }
 
     /// The error or the status, if the service has failed its client.

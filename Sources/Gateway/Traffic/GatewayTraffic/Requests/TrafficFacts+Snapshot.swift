@@ -33,13 +33,17 @@ extension TrafficFacts {
             found.reasons = latest.filter { !found.isOutdated($0.code) }
                 .compactMap(\.reason?.sentence)
             found.hasBadResponse = latest.contains { $0.reason?.isInResponse == true }
-            found.instance = key.instance.map(Self.label)
+            found.instance = key.instance?.label
+            found.isOfOneClient = tally.watch.isOfOneClient
             failures[key.service.text, default: []].append(found)
+        }
+        for (key, tally) in seen.sites where tally.failingTime(at: seen.time) != nil {
+            failingSites[key.service.text, default: []].insert(key.place)
         }
         flaps = seen.flaps.entries.sorted { $0.key < $1.key }.compactMap { key, entry in
             guard entry.isFlapping, let at = key.instance else { return nil }
             let calm: Duration = seen.time - entry.lastChange
-            return (key.service.text, at.member, Self.label(at), entry.failures.count, calm)
+            return (key.service.text, at.member, at.label, entry.failures.count, calm)
         }
     }
 
@@ -57,22 +61,25 @@ extension TrafficFacts {
                 {
                     continue
                 }
+                if reason == .badRequest, !Self.isEveryone(collapse, at: site ?? "") { continue }
                 var found = UnservedVisitors(reason, at: site, of: service?.text)
                 found.since = clock - (seen.time - collapse.start).nanoseconds / 1_000_000
                 found.requests = collapse.requests
+                // Handshakes fail for a cause that this node has checked, or at a known balancer.
+                found.isOfOneClient = collapse.isOfOneClient && [.loop, .gaveUp].contains(reason)
                 (found.unserved, found.visitors) = (collapse.unserved, collapse.visitors)
                 found.isTotal = watch.lastServed.map { $0 < collapse.start } ?? true
                 unserved.append(found)
             }
         }
-        for (key, watch) in seen.sites.sorted(by: { $0.key < $1.key }) {
-            add(watch, at: key.place, of: key.service)
+        for (key, tally) in seen.sites.sorted(by: { $0.key < $1.key }) {
+            add(tally.visitors, at: key.place, of: key.service)
         }
         for (key, tally) in seen.table.tallies.sorted(by: { $0.key < $1.key }) {
             add(tally.visitors, at: nil, of: key.service)
         }
         // A balancer's own checks may lack the header.
-        let lastServed: Instant? = seen.sites.values.compactMap(\.lastServed).max()
+        let lastServed: Instant? = seen.sites.values.compactMap(\.visitors.lastServed).max()
         if lastServed.map({ seen.time - $0 > Self.silenceOfSites }) ?? true {
             add(seen.strangers, at: nil, of: nil)
         }
@@ -83,9 +90,19 @@ extension TrafficFacts {
     /// For how long no site must have served anybody before missing PROXY headers count.
     private static let silenceOfSites: Duration = .seconds(15)
 
-    private static func label(_ instance: InstanceKey) -> String {
-        instance.id.map { "\(instance.member)/\($0)" } ?? instance.member
+    /// Whether 400 is the answer to everyone, and not only to scanners.
+    ///
+    /// The application of a wildcard may rightly reject the names that strangers make up.
+    private static func isEveryone(_ collapse: VisitorWatch.Collapse, at site: String) -> Bool {
+        let isBalancer: Bool = collapse.unserved == 1 && !collapse.isOfOneClient
+        return !site.hasPrefix("*") && (collapse.unserved >= 3 || isBalancer)
+            && collapse.unserved * 4 >= collapse.visitors * 3
     }
+}
+
+extension InstanceKey {
+    /// `web1/blue`, or the member alone.
+    var label: String { id.map { "\(member)/\($0)" } ?? member }
 }
 
 extension UnservedVisitors.Reason {
@@ -93,10 +110,9 @@ extension UnservedVisitors.Reason {
     fileprivate init?(_ reason: VisitorWatch.Reason) {
         switch reason {
         case .error: return nil
-        case .status(let status): self = .status(status)
+        case .badRequest: self = .badRequest
         case .loop: self = .loop
         case .gaveUp: self = .gaveUp
-        case .waiting: self = .waiting
         case .certificate: self = .certificate
         case .proxyHeader: self = .proxyHeader
         }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
-import JSONText
+import GatewayAPI
+import GatewayCluster
 import ServiceRouting
 
 /// One node's requests of the last minute: the reply of `pingd.traffic`
@@ -12,8 +13,11 @@ struct TrafficReport: Equatable, Sendable {
         var isInMaintenance: Bool = false
     }
 
-    /// Sites in one report, the busiest first; with them it still fits what 0.4.0 reads.
+    /// Sites in one report, the busiest first, so that it fits the limit of a reply.
     static let siteLimit: Int = 500
+    /// Failures in one report, and those of one service.
+    static let failureLimit: Int = 200
+    private static let failuresOfService: Int = 10
     /// The largest number that is read; sums of such numbers cannot overflow.
     private static let countLimit: UInt64 = 1 << 36
     /// Bytes of a name or a code that are read.
@@ -22,15 +26,46 @@ struct TrafficReport: Equatable, Sendable {
     var statistics: [TrafficKey: RequestStatistics] = [:]
     /// False if the node has proxied more than `statistics` shows.
     var isComplete: Bool = true
-    /// `nil` from an earlier release.
-    private(set) var sites: [SiteKey: Site]?
+    private(set) var sites: [SiteKey: Site] = [:]
     /// Whether `sites` has all that the node publishes.
     private(set) var hasAllSites: Bool = false
-    var failures: [FailedRequests.Entry] = []
+    /// The newest first.
+    var failures: [TrafficBody.Failure] = []
 
     init(_ table: TrafficTable, at now: Instant) {
         statistics = table.tallies.mapValues { $0.lastMinute(at: now) }.filter { $1.requests > 0 }
         isComplete = table.isComplete(at: now)
+    }
+
+    /// Returns the newest of these failures, within the limits.
+    static func latest(of failures: [TrafficBody.Failure]) -> [TrafficBody.Failure] {
+        var counts: [String: Int] = [:]
+        let shown = failures.sorted { $0.at > $1.at }.filter {
+            counts[$0.service, default: 0] += 1
+            return counts[$0.service, default: 0] <= failuresOfService
+        }
+        return Array(shown.prefix(failureLimit))
+    }
+
+    /// Takes the failures of services in the hour before `now`, without what clients have sent.
+    mutating func setFailures(_ log: RequestLog, at now: Int64) {
+        let all: [TrafficBody.Failure] = log.entries.reversed().compactMap { entry in
+            let request: LoggedRequestBody = entry.request
+            guard let cause = entry.failure, let service = request.service,
+                now - entry.at < 3_600_000
+            else { return nil }
+            var failure = TrafficBody.Failure(
+                at: request.at,
+                gateway: "",
+                service: service,
+                code: cause.code,
+                repeated: request.repeated
+            )
+            (failure.site, failure.member) = (request.site, request.member)
+            (failure.id, failure.reason) = (request.instance, cause.reason?.sentence)
+            return failure
+        }
+        failures = Self.latest(of: all)
     }
 
     /// Takes whether each published site is in maintenance, and the requests of those with any.
@@ -53,177 +88,138 @@ struct TrafficReport: Equatable, Sendable {
         sites = Dictionary(uniqueKeysWithValues: busiest.prefix(Self.siteLimit))
         hasAllSites = all.count <= Self.siteLimit
     }
+}
 
-    var json: [UInt8] {
-        var json = JSONWriter()
-        json.openObject()
-        json.member("complete", isComplete)
-        json.member("allSites", hasAllSites)
-        Self.write(statistics, as: "rows", to: &json) { row, json in
-            Self.write(row.key, to: &json)
-            Self.write(row.value, to: &json)
-        }
-        if let sites {
-            Self.write(sites, as: "sites", to: &json) { site, json in
-                json.member("site", site.key.place)
-                json.member("service", site.key.service.text)
-                json.member("maintenance", site.value.isInMaintenance)
-                Self.write(site.value.statistics, to: &json)
-            }
-        }
-        Self.write(failures, as: "failures", to: &json) { entry, json in
-            Self.write(entry.key, to: &json)
-            json.member("site", entry.site)
-            json.member("at", UInt64(clamping: entry.at))
-            json.member("code", entry.failure.code)
-            json.member("reason", entry.failure.reason?.sentence)
-            json.member("repeated", entry.isRepeated)
-        }
-        json.closeObject()
-        return json.bytes
-    }
+// MARK: - JSON
 
-    private static func write<Rows: Sequence>(
-        _ rows: Rows,
-        as name: StaticString,
-        to json: inout JSONWriter,
-        fields: (Rows.Element, inout JSONWriter) -> Void
-    ) {
-        json.key(name)
-        json.openArray()
-        for row in rows {
-            json.openObject()
-            fields(row, &json)
-            json.closeObject()
-        }
-        json.closeArray()
-    }
-
-    private static func write(_ key: TrafficKey, to json: inout JSONWriter) {
-        json.member("service", key.service.text)
-        json.member("member", key.instance?.member)
-        json.member("id", key.instance?.id?.text)
-    }
-
-    private static func write(_ statistics: RequestStatistics, to json: inout JSONWriter) {
-        json.member("requests", statistics.requests)
-        json.member("errors", statistics.failures)
-        json.member("refused", statistics.refused)
-        json.member("perHour", Int((statistics.perSecond * 3_600).rounded()))
-        json.key("times")
-        json.openArray()
-        for count in statistics.times.counts { json.integer(count) }
-        json.closeArray()
-    }
-
-    /// Reads another member's reply, and ignores unknown fields.
-    init(json bytes: [UInt8]) throws(JSONError) {
-        var json = JSONReader(bytes, maximumDepth: 8)
-        var claimsAll: Bool = false
-        try json.enterObject()
-        while let key = try json.nextKey() {
-            switch key {
-            case "complete": claimsAll = try json.bool()
-            case "allSites": hasAllSites = try json.bool()
-            case "rows":
-                try json.enterArray()
-                while try json.nextElement() { add(statistics: try Row(&json)) }
-            case "sites":
-                sites = [:]
-                try json.enterArray()
-                while try json.nextElement() { add(site: try Row(&json)) }
-            case "failures":
-                try json.enterArray()
-                while try json.nextElement() { add(failure: try Row(&json)) }
-            default: try json.skip()
-            }
-        }
-        try json.finish()
-        isComplete = isComplete && claimsAll
-    }
-
-    private mutating func add(statistics row: Row) {
-        guard let key = row.key, row.statistics.requests >= max(1, row.statistics.failures),
-            statistics.count < TrafficTable.limit
-        else { return isComplete = false }
-        statistics[key] = row.statistics
-    }
-
-    private mutating func add(site row: Row) {
-        guard let place = row.site, let service = row.key?.service,
-            row.statistics.requests >= row.statistics.failures, sites?.count ?? 0 < Self.siteLimit
-        else { return isComplete = false }
-        sites?[SiteKey(place, service)] =
-            Site(statistics: row.statistics, isInMaintenance: row.isInMaintenance)
-    }
-
-    private mutating func add(failure row: Row) {
-        guard let key = row.key, failures.count < FailedRequests.limit else { return }
-        let failure = RequestFailure(row.code, row.reason.map { FailureReason($0) })
-        var entry = FailedRequests.Entry(at: row.at, key, failure)
-        entry.site = row.site
-        entry.isRepeated = row.isRepeated
-        failures.append(entry)
+extension TrafficReport {
+    private struct Reply: APIBody {
+        let complete: Bool
+        let allSites: Bool
+        let rows: [Row]
+        let sites: [Row]
+        let failures: [Row]
     }
 
     /// An element of one of the three lists; each has some of these fields.
-    private struct Row {
-        /// `nil` without a service, or with a text that is too long.
-        var key: TrafficKey?
+    private struct Row: APIBody {
+        var service: String
+        var member: String?
+        var id: String?
         var site: String?
-        var statistics = RequestStatistics()
-        var isInMaintenance: Bool = false
-        var at: Int64 = 0
-        var code: String = ""
+        var maintenance: Bool?
+        var requests: UInt64?
+        var errors: UInt64?
+        var refused: UInt64?
+        var redirected: UInt64?
+        var abandoned: UInt64?
+        var addressBits: UInt32?
+        var perHour: UInt64?
+        var times: [UInt64]?
+        var at: UInt64?
+        var code: String?
         var reason: String?
-        var isRepeated: Bool = false
+        var repeated: Bool?
 
-        init(_ json: inout JSONReader) throws(JSONError) {
-            var service: ServiceName? = nil
-            var member: String? = nil
-            var id: InstanceID? = nil
-            var refused: Int? = nil
-            try json.enterObject()
-            while let key = try json.nextKey() {
-                switch key {
-                case "service": service = ServiceName(try json.string())
-                case "member": member = try json.string()
-                case "id": id = InstanceID(try json.string())
-                case "site": site = try json.string()
-                case "maintenance": isInMaintenance = try json.bool()
-                case "requests": statistics.requests = try count(&json)
-                case "errors": statistics.failures = try count(&json)
-                case "refused": refused = try count(&json)
-                case "perHour": statistics.perSecond = Double(try count(&json)) / 3_600
-                case "times": statistics.times = try times(&json)
-                case "at": at = Int64(min(try json.number().unsigned ?? 0, 1 << 45))
-                case "code": code = try json.string()
-                case "reason": reason = try json.string()
-                case "repeated": isRepeated = try json.bool()
-                default: try json.skip()
-                }
-            }
-            // An earlier release does not count them, which matters only if it had requests.
-            let requests: Int = statistics.requests
-            statistics.refused = requests == 0 ? 0 : refused.map { min($0, requests) }
+        init(_ key: TrafficKey, _ statistics: RequestStatistics? = nil) {
+            service = key.service.text
+            member = key.instance?.member
+            id = key.instance?.id?.text
+            guard let statistics else { return }
+            requests = UInt64(statistics.requests)
+            errors = UInt64(statistics.failures)
+            refused = UInt64(statistics.refused)
+            redirected = UInt64(statistics.redirected)
+            abandoned = UInt64(statistics.abandoned)
+            addressBits = statistics.addressBits
+            perHour = UInt64((statistics.perSecond * 3_600).rounded())
+            times = statistics.times.counts.map { UInt64($0) }
+        }
+
+        init(_ failure: TrafficBody.Failure) {
+            (service, member, id, site) = (
+                failure.service, failure.member, failure.id, failure.site
+            )
+            at = Timestamp.unixMilliseconds(rfc3339: failure.at).map(UInt64.init(clamping:))
+            (code, reason, repeated) = (failure.code, failure.reason, failure.repeated)
+        }
+
+        var failure: TrafficBody.Failure? {
+            guard let key else { return nil }
+            var failure = TrafficBody.Failure(
+                at: Timestamp.rfc3339(unixMilliseconds: Int64(min(at ?? 0, 1 << 45))),
+                gateway: "",
+                service: key.service.text,
+                code: code ?? "",
+                repeated: repeated == true
+            )
+            (failure.site, failure.member, failure.id) = (site, member, key.instance?.id?.text)
+            failure.reason = reason.map { FailureReason($0).sentence }
+            return failure
+        }
+
+        /// `nil` with an invalid service, or with a text that is too long.
+        var key: TrafficKey? {
             guard [member, site, code].allSatisfy({ $0?.utf8.count ?? 0 <= textLimit }) else {
-                return
+                return nil
             }
-            key = service.map { TrafficKey($0, member.map { InstanceKey($0, id) }) }
+            let instance = member.map { InstanceKey($0, id.flatMap { InstanceID($0) }) }
+            return ServiceName(service).map { TrafficKey($0, instance) }
+        }
+
+        /// `nil` if more requests have ended than were made.
+        var statistics: RequestStatistics? {
+            func bounded(_ count: UInt64?) -> Int { Int(min(count ?? 0, countLimit)) }
+            var statistics = RequestStatistics()
+            statistics.requests = bounded(requests)
+            statistics.failures = bounded(errors)
+            statistics.refused = bounded(refused)
+            statistics.redirected = bounded(redirected)
+            statistics.abandoned = bounded(abandoned)
+            statistics.addressBits = addressBits ?? 0
+            statistics.perSecond = Double(bounded(perHour)) / 3_600
+            for (bucket, count) in (times ?? []).enumerated() {
+                statistics.times.add(bounded(count), to: bucket)
+            }
+            return statistics[.successful] >= 0 ? statistics : nil
         }
     }
 
-    private static func times(_ json: inout JSONReader) throws(JSONError) -> ResponseTimes {
-        var times = ResponseTimes()
-        try json.enterArray()
-        for bucket in 0... {
-            guard try json.nextElement() else { break }
-            times.add(try count(&json), to: bucket)
-        }
-        return times
+    var json: [UInt8] {
+        Reply(
+            complete: isComplete,
+            allSites: hasAllSites,
+            rows: statistics.map { Row($0, $1) },
+            sites: sites.map { key, site in
+                var row = Row(TrafficKey(key.service), site.statistics)
+                row.site = key.place
+                row.maintenance = site.isInMaintenance
+                return row
+            },
+            failures: failures.map(Row.init)
+        ).json
     }
 
-    private static func count(_ json: inout JSONReader) throws(JSONError) -> Int {
-        Int(min(try json.number().unsigned ?? 0, countLimit))
+    /// Reads another member's reply; a row that cannot be used makes the report incomplete.
+    init(json: [UInt8]) throws {
+        let reply = try Reply(json: json)
+        for row in reply.rows.prefix(TrafficTable.limit) {
+            guard let key = row.key, let figures = row.statistics, figures.requests > 0 else {
+                continue
+            }
+            statistics[key] = figures
+        }
+        for row in reply.sites.prefix(Self.siteLimit) {
+            guard let place = row.site, let key = row.key, let figures = row.statistics else {
+                continue
+            }
+            sites[SiteKey(place, key.service)] =
+                Site(statistics: figures, isInMaintenance: row.maintenance == true)
+        }
+        failures = reply.failures.prefix(Self.failureLimit).compactMap(\.failure)
+        hasAllSites = reply.allSites
+        isComplete =
+            reply.complete && statistics.count == reply.rows.count
+            && sites.count == reply.sites.count
     }
 }

@@ -5,28 +5,26 @@ import HTTPServer
 import Reactor
 import ServiceRouting
 
-/// Tells the watch of a site who asks for what.
+/// Tells the counts of a site who has asked.
 extension Visit {
-    /// `targetHash` stands for the path and the query.
-    mutating func identify(_ request: borrowing Request, targetHash: UInt64, at site: SiteView) {
-        // A stranger who names an address instead of the host may rightly be refused.
-        var host: UInt64 = 0
-        request.head.fields.withValue(of: .host) { host = $0.hash }
-        page = (targetHash &+ host) | 1
-        visitor = site.visitorDigest(of: request)
-        hasCredentials =
-            request.head.fields.contains(.cookie) || request.head.fields.contains(.authorization)
+    init(of client: SocketAddress) {
+        self.init()
+        visitor = client.visitorDigest
+        mayBeBalancer = client.isPrivate && !client.isLoopback
     }
-}
 
-extension Visit.Target {
-    private static let pageSuffixes: Set<Substring> = ["html", "htm", "php"]
-
-    init(ofPath path: String) {
-        let name: Substring = path.lastIndex(of: "/").map { path[$0...] } ?? ""
-        let suffix: Substring? = name.lastIndex(of: ".").map { name[$0...].dropFirst() }
-        let isPage: Bool = suffix.map(Self.pageSuffixes.contains) ?? true
-        self = path == "/" ? .frontPage : isPage ? .page : .asset
+    /// Tells visitors apart behind a proxy too, whose list of them is not parsed for it.
+    ///
+    /// That grants nothing, so a proxy in a private network need not be among the trusted ones.
+    init(of request: borrowing Request, behind proxies: borrowing TrustedProxies) {
+        let client: SocketAddress = request.client
+        self.init(of: client)
+        isChange = request.head.method.isChange
+        if request.head.fields.contains(.forwardedFor), client.isPrivate || proxies.contains(client)
+        {
+            request.head.fields.withValue(of: .forwardedFor) { visitor = $0.hash | 1 }
+            mayBeBalancer = false
+        }
     }
 }
 
@@ -44,15 +42,20 @@ extension SocketAddress {
 }
 
 extension Request {
-    /// Whether a browser asks for something other than a page.
+    /// Whether a browser asks for something other than a page, which it may drop at any time.
     var isBackground: Bool {
         fields.contains(.secFetchDest) && !fields.has(.secFetchDest, "document")
     }
 
-    /// Whether a redirect leads back to this request.
-    func isRepeated(by response: HeaderFields, isSecure: Bool) -> Bool {
-        guard let location = response["Location"] else { return false }
-        let origin: String = (isSecure ? "https://" : "http://") + (fields[.host] ?? "")
-        return location == head.target || location == origin + head.target
+    /// Whether a response redirects a read back to itself.
+    ///
+    /// A proxy that is not trusted asks over HTTP for a visitor who has used HTTPS already.
+    func isLoop(_ status: Int, _ response: HeaderFields, isSecure: Bool) -> Bool {
+        guard RequestEnd(status: status) == .redirected, !method.isChange,
+            let location = response["Location"]
+        else { return false }
+        let scheme: String = isSecure || fields.has(.forwardedProto, "https") ? "https" : "http"
+        return location == head.target
+            || location == "\(scheme)://\(fields[.host] ?? "")\(head.target)"
     }
 }

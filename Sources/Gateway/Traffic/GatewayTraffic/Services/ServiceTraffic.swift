@@ -103,12 +103,16 @@ final class ServiceTraffic: Sendable {
     }
 
     /// Whether a request could go to an `https://` instance; also if no instance is known yet.
-    func mayUseTLS(_ name: ServiceName) -> Bool {
-        guard let service = roster.servicesSoFar[name] else { return true }
-        let healthy: [ServiceInstance] = service.healthy
-        return (healthy.isEmpty ? service.instances : healthy).contains {
-            $0.offer.scheme == .https
+    func mayUseTLS(_ route: ServiceRoute) -> Bool {
+        func hasTLS(_ instances: [ServiceInstance]) -> Bool {
+            instances.contains { $0.offer.scheme == .https }
         }
+        let resolved: ServiceRoute.Resolved? = try? route.resolve(
+            in: roster,
+            needsAllMembers: false
+        )
+        if let healthy = resolved?.service.healthy, !healthy.isEmpty { return hasTLS(healthy) }
+        return roster.servicesSoFar[route.name].map { hasTLS($0.instances) } ?? true
     }
 
     /// Leaves out the members that this node cannot reach, unless no other is left to try.

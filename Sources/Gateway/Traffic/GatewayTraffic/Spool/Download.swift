@@ -97,7 +97,7 @@ struct Download {
         listener: @escaping @Sendable (Spool.Event) -> Void
     ) -> Int {
         guard case .measured(let taken) = pace else { return 0 }
-        guard unsent > 0, disk.share > 0,
+        guard unsent > 0, disk.share > 0, !ResponseMemory.shared.isScarce,
             Double(taken) < Self.fastRate * (Self.paceTime / .seconds(1))
         else {
             pace = .watched
@@ -110,7 +110,8 @@ struct Download {
             listener: listener
         )
         pace = .spooled(spool)
-        spool.want(2 * SpoolDisk.blockBytes - unsent)
+        // One byte brings a block as soon as the client has taken the last.
+        spool.want((ResponseMemory.shared.isPlenty ? 2 * SpoolDisk.blockBytes : 1) - unsent)
         return exchange(&unsent, with: 0)
     }
 }

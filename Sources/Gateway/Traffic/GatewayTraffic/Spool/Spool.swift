@@ -40,6 +40,7 @@ final class Spool: Sendable {
     private var isDownload: Bool { maximumLag != nil }
     private let listener: @Sendable (Event) -> Void
     private let state = Mutex(State())
+    private let charge = Mutex(ResponseMemory.Charge())
 
     /// `listener` runs on the disk's thread, never within a call of this object.
     ///
@@ -84,6 +85,7 @@ final class Spool: Sendable {
                 guard !state.isOver else { return ([], 0) }
                 let blocks: Int = state.blocks.count
                 body(&state)
+                defer { if isDownload { charge.withLock { $0.set(state.memory.count) } } }
                 // In this order, a spool on a full disk gets the blocks that it has just freed.
                 return (deliver(&state) + store(&state, upTo: share), state.blocks.count - blocks)
             }

@@ -25,7 +25,6 @@ final class LaneTransport: Transport {
     private var sender = ProxyFrameSender(window: TransportLimits.window)
     private var reader: ProxyFrameReader
     private var flow = FlowCredit()
-    private var awaitsUpgrade: Bool
     /// Whether the call lacks its last frame.
     private var isSending: Bool
 
@@ -44,7 +43,6 @@ final class LaneTransport: Transport {
         loop = exchange.loop
         lastWrite = exchange.loop.now
         self.exchange = exchange
-        awaitsUpgrade = head.isUpgrade
         reader = ProxyFrameReader(
             head.isUpgrade ? .responseToUpgrade : .response(isToHead: head.method == .head)
         )
@@ -121,7 +119,6 @@ final class LaneTransport: Transport {
         case .stopped:
             sender = ProxyFrameSender(window: TransportLimits.window)
             exchange.stopSending()
-        case .ended(.cancelled) where awaitsUpgrade: fail(.upgradeUnknown)
         case .ended(let failure): fail(.ended(failure))
         }
     }
@@ -143,9 +140,7 @@ final class LaneTransport: Transport {
         guard let exchange else { return }
         switch event {
         case .proceed: exchange.proceed()
-        case .response(let head):
-            awaitsUpgrade = false
-            exchange.respond(head)
+        case .response(let head): exchange.respond(head)
         case .content(let content):
             flow.forward(content.count)
             exchange.pass(content.span)

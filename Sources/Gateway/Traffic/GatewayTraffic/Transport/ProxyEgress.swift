@@ -40,7 +40,8 @@ final class ProxyEgress: Client, TurnHandler {
     private var reply: Reply = .awaited
     private var sender = ProxyFrameSender(window: TransportLimits.window)
     /// Bytes of the response's content for which the application has got no new credit.
-    private var unconsumed: Int = 0
+    private var unconsumed: Int = 0 { didSet { charge.set(unconsumed) } }
+    private var charge = ResponseMemory.Charge()
     private var isScheduled: Bool = false
 
     private init(

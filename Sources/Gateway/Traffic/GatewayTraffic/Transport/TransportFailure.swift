@@ -19,8 +19,6 @@ enum TransportFailure: Error {
     case malformed
     /// The application has changed to a protocol that the client has not offered.
     case unwantedUpgrade
-    /// The member has version 0.1.0, which takes a request for an upgrade for a malformed one.
-    case upgradeUnknown
     case headTooLarge
     /// The response has not begun in time.
     case overdue
@@ -32,7 +30,6 @@ enum TransportFailure: Error {
         case .rejected(let status): .proxy(status, member, isIdempotent: isIdempotent)
         case .ended(let failure): .proxy(failure, member, isIdempotent: isIdempotent)
         case .malformed, .unwantedUpgrade: .proxyBadAnswer(member)
-        case .upgradeUnknown: .proxyUpgrade(member)
         case .headTooLarge: .proxyHeadTooLarge
         case .overdue: .proxyOverdue(member, isIdempotent: isIdempotent)
         }
@@ -49,8 +46,7 @@ enum TransportFailure: Error {
             .notReached
         case .ended(.overloaded): .overloaded
         case .ended(.deadline), .overdue: .timedOut
-        case .rejected, .ended(.forgotten), .ended(.cancelled), .malformed, .upgradeUnknown:
-            .uncertain
+        case .rejected, .ended(.forgotten), .ended(.cancelled), .malformed: .uncertain
         case .ended(.tooLarge), .ended(.stopped), .unwantedUpgrade, .headTooLarge: .final
         }
     }

@@ -25,7 +25,9 @@ package struct CheckedHealth: Equatable, Sendable {
         guard let failure else {
             passes = min(passes + 1, Self.passesToRecover)
             failures = 0
-            let isTrusted: Bool = state == .starting || state == .failing(.busy)
+            let isTrusted: Bool = [.starting, .failing(.busy), .failing(.unreadable)].contains(
+                state
+            )
             if isTrusted || passes == Self.passesToRecover { state = .healthy }
             return
         }

@@ -36,7 +36,7 @@ package struct RecordSharing: Sendable {
     private static let fetchLimit: Int = 32
     /// The same for records that calls wait for; with one limit, busy nodes would block each other.
     private static let urgentFetchLimit: Int = 256
-    /// Members of earlier releases that are tried before the owner itself is asked.
+    /// Members that serve no records, and are tried before the owner itself is asked.
     private static let unsupportedLimit: Int = 8
     /// Failed fetches after which a record is `late`.
     private static let lateAfter: Int = 3

@@ -4,8 +4,7 @@ import TextForms
 
 /// The last entry of a tag that cannot say everything: it names the member's record.
 ///
-/// Release 0.3.0 skips it as malformed. It is as long as the shortest entry, so it fits wherever a
-/// service does.
+/// It is as long as the shortest entry, so it fits wherever a service does.
 package struct RecordStamp: Equatable, Sendable {
     static let bytes: Int = 1 + RecordVersion.bytes
 

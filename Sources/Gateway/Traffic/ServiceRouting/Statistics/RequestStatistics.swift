@@ -56,48 +56,96 @@ package struct ResponseTimes: Equatable, Sendable {
     }
 }
 
-/// The requests of a service or an instance in some period.
+/// How a request has ended for its client; every figure that pingd shows counts these.
+package enum RequestEnd: String, CaseIterable, Sendable {
+    /// A status below 300, 304, or a connection that was accepted.
+    case successful
+    case redirected
+    /// A status from 400 to 499.
+    case refused
+    /// A status from 500, or a response that is missing or has broken off.
+    case failed
+    /// The client has left or stalled before a response began.
+    case abandoned
+
+    package init(status: Int) {
+        self =
+            switch status {
+            case ..<300, 304: .successful
+            case ..<400: .redirected
+            case ..<500: .refused
+            default: .failed
+            }
+    }
+}
+
+/// The requests of a site, a service or an instance in some period.
 package struct RequestStatistics: Equatable, Sendable {
     package var requests: Int = 0
+    package var redirected: Int = 0
+    package var refused: Int = 0
     package var failures: Int = 0
-    /// The responses with 4xx; `nil` if an earlier release has counted some of the requests.
-    package var refused: Int? = 0
+    package var abandoned: Int = 0
+    /// Each client address with a request that has not succeeded sets one bit, chosen by its hash.
+    ///
+    /// So the number of bits is a lower bound of the addresses, also in a sum over gateways.
+    package var addressBits: UInt32 = 0
     package var perSecond: Double = 0
     package var times = ResponseTimes()
 
     package init() {}
 
+    package subscript(end: RequestEnd) -> Int {
+        switch end {
+        case .successful: requests - redirected - refused - failures - abandoned
+        case .redirected: redirected
+        case .refused: refused
+        case .failed: failures
+        case .abandoned: abandoned
+        }
+    }
+
     package mutating func include(_ other: RequestStatistics) {
         requests += other.requests
+        redirected += other.redirected
+        refused += other.refused
         failures += other.failures
-        refused = refused.flatMap { own in other.refused.map { own + $0 } }
+        abandoned += other.abandoned
+        addressBits |= other.addressBits
         perSecond += other.perSecond
         for (bucket, count) in other.times.counts.enumerated() { times.add(count, to: bucket) }
     }
 
-    mutating func add(status: Int, hasFailed: Bool, bucket: Int?) {
+    mutating func add(_ end: RequestEnd, of address: UInt64, bucket: Int?) {
         requests += 1
-        if hasFailed { failures += 1 } else if status >= 400, status < 500 { refused? += 1 }
         if let bucket { times.add(1, to: bucket) }
+        switch end {
+        case .successful: return
+        case .redirected: return redirected += 1
+        case .refused: refused += 1
+        case .failed: failures += 1
+        case .abandoned: abandoned += 1
+        }
+        if address != 0 { addressBits |= 1 << ((address &* 0x9E37_79B9_7F4A_7C15) >> 59) }
     }
 }
 
 /// What has become of the requests of a gateway's visitors since its start.
 package struct VisitorTotals: Equatable, Sendable {
-    /// The requests with a status below 400.
+    /// The requests that were successful or redirected.
     package var served: UInt64 = 0
-    /// Those with a status from 400 to 499.
     package var refused: UInt64 = 0
-    /// Those with a higher status.
     package var failed: UInt64 = 0
-    /// Those whose visitor has left before a response began.
     package var gone: UInt64 = 0
 
     package init() {}
 
-    /// `status` is `nil` if the visitor got none.
-    package mutating func add(status: Int?) {
-        guard let status else { return gone += 1 }
-        if status < 400 { served += 1 } else if status < 500 { refused += 1 } else { failed += 1 }
+    package mutating func add(_ end: RequestEnd) {
+        switch end {
+        case .successful, .redirected: served += 1
+        case .refused: refused += 1
+        case .failed: failed += 1
+        case .abandoned: gone += 1
+        }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Determinism
+import TextForms
 
 /// Explains a failure to the operator; a visitor does not see it.
 package struct FailureReason: Equatable, Sendable {
@@ -12,10 +13,7 @@ package struct FailureReason: Equatable, Sendable {
     package let isInResponse: Bool
 
     package init(_ sentence: String, isInResponse: Bool = false) {
-        let isShort: Bool = sentence.utf8.count <= Self.limit
-        self.sentence =
-            isShort
-            ? sentence : String(decoding: sentence.utf8.prefix(Self.limit), as: UTF8.self) + "…"
+        self.sentence = sentence.cut(toBytes: Self.limit)
         self.isInResponse = isInResponse
     }
 }
@@ -32,13 +30,32 @@ package struct RequestFailure: Equatable, Sendable {
     }
 }
 
+/// Who has made a request, and what the gateway has noticed about it beside its status.
+package struct Visit: Sendable {
+    /// Stands for the client's address; 0 where clients are not told apart, as at the API.
+    package var visitor: UInt64 = 0
+    /// True for an address of a private network that names no client of its own.
+    ///
+    /// A TCP balancer, or Docker's proxy, brings all visitors from one such address.
+    package var mayBeBalancer: Bool = false
+    /// Whether the method is one that changes something, like POST.
+    package var isChange: Bool = false
+    /// Whether the response redirects to the address of the request.
+    package var isLoop: Bool = false
+    /// Whether the client has left after a long wait for the response.
+    package var hasGivenUp: Bool = false
+
+    package init() {}
+}
+
 /// How a request, a forwarded connection or one attempt has ended.
 package struct RequestResult: Sendable {
-    let status: Int
+    package let status: Int
     package let failure: RequestFailure?
+    package var end: RequestEnd
     package var visit = Visit()
     private(set) var bucket: Int?
-    private(set) var nanoseconds: Int64 = 0
+    package private(set) var nanoseconds: Int64 = 0
 
     /// - Parameters:
     ///   - status: 0 without an HTTP response.
@@ -47,6 +64,7 @@ package struct RequestResult: Sendable {
     package init(status: Int, failure: RequestFailure? = nil, nanoseconds: Int64? = nil) {
         self.status = status
         self.failure = failure
+        end = failure == nil ? RequestEnd(status: status) : .failed
         if let nanoseconds { setWait(nanoseconds: nanoseconds) }
     }
 
@@ -56,7 +74,7 @@ package struct RequestResult: Sendable {
     }
 }
 
-/// Counts one node's requests to a service or an instance: in all, and in the last minute.
+/// Counts one node's requests to a site, service or instance: in all, and in the last minute.
 package struct RequestTally: Sendable {
     package static let statusClasses: [String] = ["none", "1xx", "2xx", "3xx", "4xx", "5xx"]
     private static let slotNanoseconds: Int64 = 10_000_000_000
@@ -69,7 +87,8 @@ package struct RequestTally: Sendable {
     package private(set) var lastUse: Instant = .origin
     package private(set) var watch = FailureWatch()
     package private(set) var visitors = VisitorWatch()
-    private var pages = PageMemory()
+    /// Whether `visitors` tells addresses apart; for a service, all clients are one visitor.
+    private let isOfSite: Bool
     /// The first request after a minute without any.
     private var start: Instant = .origin
     /// A request counts in the latest slot alone; the sums are made when they are read.
@@ -78,7 +97,7 @@ package struct RequestTally: Sendable {
     private var recent: [(slot: Int64, statistics: RequestStatistics)] = []
     private var ended = RequestStatistics()
 
-    package init() {}
+    package init(isOfSite: Bool = false) { self.isOfSite = isOfSite }
 
     package var total: RequestStatistics {
         var sum: RequestStatistics = ended
@@ -95,36 +114,39 @@ package struct RequestTally: Sendable {
             recent.removeAll { $0.slot <= slot - Self.slots }
             if recent.isEmpty { start = now }
         }
-        latest.statistics.add(
-            status: result.status,
-            hasFailed: result.failure != nil,
-            bucket: result.bucket
-        )
+        latest.statistics.add(result.end, of: result.visit.visitor, bucket: result.bucket)
         byStatus[min(max(result.status / 100, 0), 5)] += 1
         seconds += Double(result.nanoseconds) / 1e9
         lastUse = now
         if let failure = result.failure {
             let number: Int = ended.requests + latest.statistics.requests
-            let wasFailing: Bool = failingTime(at: now) != nil
-            watch.fail(number, failure, at: now)
+            let wasFailing: Bool = isFailingForSeveral(at: now)
+            watch.fail(number, failure, of: result.visit, at: now)
             _ = note(.unserved(.error), of: result.visit, at: now)
-            return !wasFailing && failingTime(at: now) != nil
+            return !wasFailing && isFailingForSeveral(at: now)
         }
+        let visit: Visit = result.visit
+        if visit.isLoop || visit.hasGivenUp {
+            return note(.unserved(visit.isLoop ? .loop : .gaveUp), of: visit, at: now)
+        }
+        // A response of the gateway itself says nothing about the application.
         guard result.bucket != nil else { return false }
-        watch.succeed(at: now)
-        let time: Duration = .nanoseconds(result.nanoseconds)
-        let fate = pages.fate(of: result.visit, status: result.status, after: time, at: now)
-        return note(fate, of: result.visit, at: now)
+        watch.succeed(for: visit.visitor, at: now)
+        // A change may be refused for its body, as for a form with a mistake.
+        let isRejected: Bool = result.status == 400 && isOfSite && !visit.isChange
+        return note(isRejected ? .unserved(.badRequest) : .served, of: visit, at: now)
     }
 
-    /// Takes a request that has no response; the result is that of `VisitorWatch.note`.
-    package mutating func note(_ wait: LongWait, of visit: Visit, at now: Instant) -> Bool {
-        note(pages.fate(of: visit, wait, at: now), of: visit, at: now)
-    }
-
-    package mutating func note(_ fate: VisitorWatch.Fate?, of visit: Visit, at now: Instant) -> Bool
+    /// Returns whether a collapse begins with this visit, or gets another reason.
+    package mutating func note(_ fate: VisitorWatch.Fate, of visit: Visit, at now: Instant) -> Bool
     {
-        fate.map { visitors.note($0, of: visit, at: now) } ?? false
+        var visit: Visit = visit
+        if !isOfSite { (visit.visitor, visit.mayBeBalancer) = (0, false) }
+        return visitors.note(fate, of: visit, at: now)
+    }
+
+    private func isFailingForSeveral(at now: Instant) -> Bool {
+        failingTime(at: now) != nil && !watch.isOfOneClient
     }
 
     /// For how long requests have been failing; `nil` if they are not.
@@ -148,54 +170,5 @@ package struct RequestTally: Sendable {
         let period: Int64 = now.nanoseconds - max(start.nanoseconds, first * Self.slotNanoseconds)
         sum.perSecond = Double(sum.requests) / max(1, Double(period) / 1e9)
         return sum
-    }
-}
-
-/// Decides whether errors are frequent enough to count, though most requests may succeed.
-///
-/// The rules count requests instead of seconds. An ejected instance gets so few requests that its
-/// failures would vanish in a share of the last minute.
-package struct FailureWatch: Sendable {
-    private static let rules: [(failures: Int, among: Int)] = [(2, 20), (5, 1_000)]
-    private static let keptFailures: Int = 5
-    /// Long enough for five failures with an ejection after each.
-    private static let memory: Duration = .seconds(180)
-    /// A good response ends the trouble if it comes so long after the last failure.
-    private static let recovery: Duration = .seconds(15)
-    /// When the trouble ends without such a response; longer than the longest ejection.
-    private static let expiry: Duration = .seconds(40)
-
-    private var failures: [(request: Int, at: Instant, failure: RequestFailure)] = []
-    private var trouble: (start: Instant, last: Instant)?
-    /// The requests that have succeeded since the latest failure.
-    package private(set) var successes: Int = 0
-
-    package init() {}
-
-    /// The latest failures, the newest first.
-    package var latest: [RequestFailure] { failures.reversed().map(\.failure) }
-
-    func failingTime(at now: Instant) -> Duration? {
-        trouble.flatMap { now - $0.last < Self.expiry ? now - $0.start : nil }
-    }
-
-    /// How long ago the latest failure was.
-    package func calmTime(at now: Instant) -> Duration? { failures.last.map { now - $0.at } }
-
-    mutating func succeed(at now: Instant) {
-        successes += 1
-        if let last = trouble?.last, now - last >= Self.recovery { trouble = nil }
-    }
-
-    mutating func fail(_ request: Int, _ failure: RequestFailure, at now: Instant) {
-        let start: Instant? = failingTime(at: now) == nil ? nil : trouble?.start
-        failures.removeAll { now - $0.at > Self.memory }
-        if failures.count == Self.keptFailures { failures.removeFirst() }
-        failures.append((request, now, failure))
-        successes = 0
-        let isFrequent: Bool = Self.rules.contains { rule in
-            failures.count { request - $0.request < rule.among } >= rule.failures
-        }
-        if isFrequent { trouble = (start ?? now, now) }
     }
 }

@@ -13,8 +13,24 @@ package struct TrafficKey: Hashable, Comparable, Sendable {
     }
 
     package static func < (one: Self, other: Self) -> Bool {
-        (one.service, one.instance?.member ?? "", one.instance?.id?.text ?? "")
-            < (other.service, other.instance?.member ?? "", other.instance?.id?.text ?? "")
+        guard one.service == other.service else { return one.service < other.service }
+        return (one.instance?.member ?? "", one.instance?.id?.text ?? "")
+            < (other.instance?.member ?? "", other.instance?.id?.text ?? "")
+    }
+}
+
+/// Names a published site: a host, perhaps with a prefix, and its service.
+package struct SiteKey: Hashable, Comparable, Sendable {
+    package let place: String
+    package let service: ServiceName
+
+    package init(_ place: String, _ service: ServiceName) {
+        self.place = place
+        self.service = service
+    }
+
+    package static func < (one: Self, other: Self) -> Bool {
+        (one.place, one.service) < (other.place, other.service)
     }
 }
 
@@ -59,18 +75,6 @@ package struct TrafficTable: Sendable {
         return tallies.values[index].add(result, at: now)
     }
 
-    /// Takes a request that has no response; returns whether a collapse begins with it.
-    package mutating func note(
-        _ wait: LongWait,
-        of visit: Visit,
-        to key: TrafficKey,
-        at now: Instant
-    )
-        -> Bool
-    {
-        find(key).map { tallies.values[$0.index].note(wait, of: visit, at: now) } ?? false
-    }
-
     /// Makes the tally if it is missing; `nil` at the limit.
     private mutating func find(_ key: TrafficKey) -> Bookmark? {
         let limit: Int = key.instance == nil ? Self.limit : Self.instanceLimit
@@ -106,8 +110,8 @@ package struct TrafficTable: Sendable {
 package struct TrafficSnapshot: Sendable {
     package var table = TrafficTable()
     package var flaps = FlapTable()
-    /// The visitors of each site, and those that have failed before they could name a site.
-    package var sites: [SiteKey: VisitorWatch] = [:]
+    package var sites: [SiteKey: RequestTally] = [:]
+    /// The visitors that have failed before they could name a site.
     package var strangers = VisitorWatch()
     /// The healthy instances of the services in `table`.
     package var healthy: Set<TrafficKey> = []

@@ -12,12 +12,10 @@ package struct VisitorWatch: Sendable {
     package enum Reason: Hashable, Sendable {
         /// A `RequestFailure`: a status from 500, or an error of this node.
         case error
-        /// A refusal or a redirect of a page that was served before.
-        case status(Int)
+        /// The application has answered a read with 400.
+        case badRequest
         case loop
         case gaveUp
-        /// The visitor still waits, and may yet be served.
-        case waiting
         /// The visitor has refused the certificate in its handshake.
         case certificate
         /// A balancer has sent no valid PROXY header.
@@ -27,13 +25,14 @@ package struct VisitorWatch: Sendable {
         fileprivate var weight: Int {
             switch self {
             case .error: 5
-            case .gaveUp, .waiting: 4
-            case .status, .loop, .certificate, .proxyHeader: 2
+            case .gaveUp: 4
+            case .badRequest, .loop, .certificate, .proxyHeader: 2
             }
         }
     }
 
     package enum Fate: Equatable, Sendable {
+        /// The application has responded, even if with a redirect or a 404: those may be meant.
         case served
         case unserved(Reason)
     }
@@ -41,11 +40,13 @@ package struct VisitorWatch: Sendable {
     /// A time in which most visitors are not served.
     package struct Collapse: Equatable, Sendable {
         package let start: Instant
-        /// The most frequent reason; `.waiting` only if no other is frequent enough.
+        /// The most frequent reason.
         package let reason: Reason
         /// The latest visitors, and those of them that were not served.
         package let visitors: Int
         package let unserved: Int
+        /// Whether the only visitor that was not served is a single client, and no balancer.
+        package let isOfOneClient: Bool
         /// The requests that were not served since the first of this series.
         package let requests: Int
         /// Whether no request was served after the last that was not.
@@ -62,8 +63,8 @@ package struct VisitorWatch: Sendable {
     package mutating func note(_ fate: Fate, of visit: Visit, at now: Instant) -> Bool {
         if case .served = fate { lastServed = now }
         return visit.isChange
-            ? changes.note(fate, of: visit.visitor, at: now)
-            : reads.note(fate, of: visit.visitor, at: now)
+            ? changes.note(fate, of: visit, at: now)
+            : reads.note(fate, of: visit, at: now)
     }
 
     /// At most one of reads, and one of changes.
@@ -100,7 +101,7 @@ private struct Sample: Sendable {
         var confirmed: (collapse: VisitorWatch.Collapse, at: Instant)?
 
         var mainReason: VisitorWatch.Reason {
-            let certain = reasons.filter { $0 != .waiting && $0.weight * $1 >= weightNeeded }
+            let certain = reasons.filter { $0.weight * $1 >= weightNeeded }
             // The text breaks a tie, since the order of a dictionary differs between processes.
             return (certain.isEmpty ? reasons : certain)
                 .max { $0.value != $1.value ? $0.value < $1.value : "\($0.key)" < "\($1.key)" }?
@@ -122,7 +123,8 @@ private struct Sample: Sendable {
     private var visitors: [Visitor] = []
     private var series: Series?
 
-    mutating func note(_ fate: VisitorWatch.Fate, of address: UInt64, at now: Instant) -> Bool {
+    mutating func note(_ fate: VisitorWatch.Fate, of visit: Visit, at now: Instant) -> Bool {
+        let address: UInt64 = visit.visitor
         guard case .unserved(let reason) = fate else {
             // An only client's successes matter only after a miss.
             if address != 0 || !visitors.isEmpty { record(weight: nil, of: address, at: now) }
@@ -147,6 +149,7 @@ private struct Sample: Sendable {
                 reason: next.mainReason,
                 visitors: all,
                 unserved: unserved,
+                isOfOneClient: unserved == 1 && address != 0 && !visit.mayBeBalancer,
                 requests: next.requests,
                 isUnbroken: true
             )

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GatewayAPI
+import GatewayRequests
+import Glibc
+import ServiceRouting
+import TextForms
+
+/// Reads what a token or a user may do.
+extension Grant {
+    /// Reads `read,send`, `service=api,shop`, `queue=orders`, or `read deploy=shop`.
+    init(_ text: String) throws(SettingError) {
+        let parts: [String] = text.parts(separatedBy: "=", atMost: 2)
+        if parts.count == 2, parts[0] == "service" {
+            self.init(services: try Self.services(in: parts[1]))
+        } else if parts.count == 2, parts[0] == "queue" {
+            self.init(queues: try Self.queues(in: parts[1]))
+        } else if parts.count == 2, parts[0].hasSuffix("deploy") {
+            let others: String = parts[0].dropLast("deploy".count).trimmed
+            self.init(
+                others.isEmpty ? [] : try Self.permissions(in: others),
+                deployed: try Self.services(in: parts[1])
+            )
+        } else {
+            self.init(try Self.permissions(in: text))
+        }
+    }
+
+    private static func permissions(in text: String) throws(SettingError) -> Set<Permission> {
+        if let permissions = try? Permission.read([text]) { return permissions }
+        let step: String =
+            if text.contains("queue") {
+                "to limit a client to queues, write only queue=NAME,NAME"
+            } else if text.contains("service") {
+                "to limit a client to services, write only service=NAME,NAME"
+            } else {
+                "choose from read,send,operate, and write a comment on its own line"
+            }
+        throw SettingError("the permissions are unknown", nextStep: step)
+    }
+
+    private static func services(in text: String) throws(SettingError) -> Set<String> {
+        let names: [String?] = text.parts(separatedBy: ",").map { ServiceName($0.trimmed)?.text }
+        guard !names.contains(nil) else {
+            throw SettingError(
+                "a service's name is not valid",
+                nextStep: "after service= or deploy=, write only NAME,NAME"
+            )
+        }
+        return Set(names.compactMap(\.self))
+    }
+
+    private static func queues(in text: String) throws(SettingError) -> Set<String> {
+        let names = Set<String>(text.parts(separatedBy: ",").map(\.trimmed))
+        guard names.allSatisfy(QueueName.isValid) else {
+            throw SettingError(
+                "a queue's name is not valid",
+                nextStep: "after queue=, write only NAME,NAME"
+            )
+        }
+        return names
+    }
+}
+
+/// The values of `--http-user`, each `USER=PERMISSIONS`.
+enum UserGrantText {
+    static let setting: String = "http-user"
+    /// Room for a user's entry in the system's database.
+    private static let entryBytes: Int = 16_384
+
+    /// The entries of one user are one list, as in `shop: [read, send]` of the file.
+    static func grants(_ texts: [String]) throws(SettingError) -> [UInt32: Grant] {
+        var lists: [UInt32: [String]] = [:]
+        for text in texts {
+            let parts: [String] = text.parts(separatedBy: "=", atMost: 2).map(\.trimmed)
+            guard parts.count == 2, !parts[1].isEmpty else {
+                throw SettingError(
+                    "\(parts[0].quoted) has no permissions",
+                    nextStep: "write it like www-data=read,send, or in the file "
+                        + "www-data: [read, send]"
+                )
+            }
+            lists[try id(of: parts[0]), default: []].append(parts[1])
+        }
+        var grants: [UInt32: Grant] = [:]
+        for (id, list) in lists { grants[id] = try Grant(list.joined(separator: ",")) }
+        return grants
+    }
+
+    /// Splits a text like `shop=read,send,ci=deploy=shop` before each user.
+    static func split(_ text: String) -> [String] {
+        text.parts(separatedBy: ",").map(\.trimmed).reduce(into: []) { entries, item in
+            if entries.isEmpty || item.contains("=") && !item.part(before: "=").contains(" ") {
+                entries.append(item)
+            } else {
+                entries[entries.count - 1] += "," + item
+            }
+        }
+    }
+
+    private static func id(of name: String) throws(SettingError) -> UInt32 {
+        var entry = passwd()
+        var found: UnsafeMutablePointer<passwd>?
+        var room = [CChar](repeating: 0, count: entryBytes)
+        getpwnam_r(name, &entry, &room, room.count, &found)
+        guard let id = found == nil ? UInt32(name) : entry.pw_uid else {
+            throw SettingError(
+                "this machine has no user \(name.quoted)",
+                nextStep: "write a name of getent passwd, or a user id"
+            )
+        }
+        return id
+    }
+}

@@ -1,7 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-//
-// zlib.
-
-#pragma once
-
-#include <zlib.h>
