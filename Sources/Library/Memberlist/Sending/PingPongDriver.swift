@@ -14,8 +14,6 @@ final class PingPongDriver {
     private unowned let node: LaneLoop
     private let transcript: @Sendable ([UInt8]) -> Void
     private let threads: TrafficThreads
-    /// Lines of the transcript that are not printed yet.
-    private var lines: [UInt8] = []
 
     init(_ node: LaneLoop, _ settings: PingPongSettings) {
         self.node = node
@@ -34,58 +32,70 @@ final class PingPongDriver {
         guard let deadline = threads.game.withLock({ $0?.nextDeadline }) else { return }
         node.loop.schedule(at: deadline) { [weak self] in
             guard let self else { return }
-            carryOut(threads.game.withLock { $0?.advance(to: node.loop.now) } ?? [])
+            play { $0.advance(to: self.node.loop.now) }
             awaitNextPing()
         }
     }
 
     func receive(_ payload: [UInt8]) {
         guard PingPongMessage.mayBe(payload) else { return }
-        carryOut(threads.game.withLock { $0?.receive(payload, at: node.loop.now) } ?? [])
+        play { $0.receive(payload, at: node.loop.now) }
     }
 
     /// Plays the messages of a lane, and prints their lines together.
     func receive(_ messages: [PingPongMessage?]) {
-        for case let message? in messages {
-            message.appendReceivedLine(to: &lines)
-            if let answer = threads.game.withLock({ $0?.answer(to: message) }) {
-                carryOut([answer])
+        guard messages.contains(where: { $0 != nil }) else { return }
+        play { game in
+            var outputs: [ConversationOutput] = []
+            for case let message? in messages {
+                outputs.append(.received(message))
+                if let answer = game.answer(to: message) { outputs.append(answer) }
             }
+            return outputs
         }
-        printLines()
     }
 
-    private func printLines() {
-        guard !lines.isEmpty else { return }
-        transcript(exchange(&lines, with: []))
+    /// Makes a move, prints its lines, and then sends its messages.
+    ///
+    /// The lines are printed under the game's lock. Otherwise another thread could print the pong
+    /// before this one has printed the ping.
+    private func play(_ move: (inout PingPong) -> [ConversationOutput]) {
+        let outputs: [ConversationOutput] = threads.game.withLock { shared in
+            guard var game = shared else { return [] }
+            let outputs: [ConversationOutput] = move(&game)
+            shared = game
+            if case let lines = lines(of: outputs), !lines.isEmpty { transcript(lines) }
+            return outputs
+        }
+        for case .sendToAllOthers(let payload, _) in outputs { send(payload) }
     }
 
-    /// Carries out the outputs of the ping/pong game.
-    private func carryOut(_ outputs: [ConversationOutput]) {
+    private func lines(of outputs: [ConversationOutput]) -> [UInt8] {
+        var lines: [UInt8] = []
         for output in outputs {
             switch output {
             case .received(let message): message.appendReceivedLine(to: &lines)
-            case .sendToAllOthers(let payload, let message):
+            case .sendToAllOthers(_, let message):
                 for member in node.members.others {
                     let name = PrintableText.escaping(member.name.text)
                     lines += "send to \(name) msg: \(message)\n".utf8
                 }
-                let outgoing = MessageRequest(to: .everyoneElse, payload: payload)
-                let order = SendOrder(outgoing) { [logger = node.logger] result in
-                    guard case .success(let deliveries) = result else { return }
-                    for delivery in deliveries where delivery.failure != nil {
-                        logger.info(
-                            "ping/pong message not sent",
-                            metadata: ["to": "\(delivery.recipient)"]
-                        )
-                    }
-                }
-                node.sender.send(order)
             // The node has handed the message to the application already.
             case .inbox: break
             }
         }
-        printLines()
+        return lines
+    }
+
+    private func send(_ payload: [UInt8]) {
+        let outgoing = MessageRequest(to: .everyoneElse, payload: payload)
+        let order = SendOrder(outgoing) { [logger = node.logger] result in
+            guard case .success(let deliveries) = result else { return }
+            for delivery in deliveries where delivery.failure != nil {
+                logger.info("ping/pong message not sent", metadata: ["to": "\(delivery.recipient)"])
+            }
+        }
+        node.sender.send(order)
     }
 }
 
