@@ -162,15 +162,6 @@ package final class JournalStore: Sendable {
     package func close() async {
         await withCheckedContinuation { continuation in close { continuation.resume() } }
     }
-
-    /// Hands the open file to the journal's thread.
-    private final class Handover: Sendable {
-        private let file: Mutex<JournalFile?>
-
-        init(_ file: consuming sending JournalFile) { self.file = Mutex(file) }
-
-        func take() -> sending JournalFile? { file.withLock { $0.take() } }
-    }
 }
 
 /// What a journal has done since it was opened, and how much it contains.
