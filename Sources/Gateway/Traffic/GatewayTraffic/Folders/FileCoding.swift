@@ -50,16 +50,18 @@ struct FileCoding: Sendable {
             file.stamp.isSettled
         else { return file }
         if let known = CompressedFiles.shared[file.stamp] { return file.asGzip(known) }
+        guard CompressedFile.hasRoom else { return file }
         guard mayWait else { return nil }
         guard let plain = file.readAll() else { return file }
-        let compressed: [UInt8] = GzipEncoder().compress(plain.span, .finish)
+        let compressed = CompressedFile(GzipEncoder().compress(plain.span, .finish))
         CompressedFiles.shared.add(compressed, for: file.stamp)
         return file.asGzip(compressed)
     }
 }
 
 extension FoundFile {
-    fileprivate func asGzip(_ bytes: [UInt8]) -> FoundFile {
+    fileprivate func asGzip(_ compressed: CompressedFile) -> FoundFile {
+        let bytes: [UInt8] = compressed.bytes
         // Another version of the encoder may write other bytes, most likely of another size.
         let own = FileVersion(
             size: bytes.count,
@@ -67,21 +69,44 @@ extension FoundFile {
             nanoseconds: version.nanoseconds,
             digest: version.digest &+ UInt64(bytes.count)
         )
-        return FoundFile(version: own, stamp: stamp, content: .bytes(bytes), coding: "gzip")
+        return FoundFile(
+            version: own,
+            stamp: stamp,
+            content: .compressed(compressed),
+            coding: "gzip"
+        )
     }
+}
+
+/// The gzip of one file, which the cache and the responses share.
+final class CompressedFile: Sendable {
+    /// Twice what the cache holds: slow clients keep files that the cache has dropped.
+    private static let limitBytes: Int = 32 << 20
+    private static let totalBytes = Atomic<Int>(0)
+
+    static var hasRoom: Bool { totalBytes.load(ordering: .relaxed) < limitBytes }
+
+    let bytes: [UInt8]
+
+    init(_ bytes: [UInt8]) {
+        self.bytes = bytes
+        Self.totalBytes.add(bytes.capacity, ordering: .relaxed)
+    }
+
+    deinit { Self.totalBytes.subtract(bytes.capacity, ordering: .relaxed) }
 }
 
 /// The files that were compressed or sent lately, in two generations.
 private final class CompressedFiles: Sendable {
     private struct State: Sendable {
-        var young: [FileStamp: [UInt8]] = [:]
-        var old: [FileStamp: [UInt8]] = [:]
+        var young: [FileStamp: CompressedFile] = [:]
+        var old: [FileStamp: CompressedFile] = [:]
         var youngBytes: Int = 0
 
-        mutating func add(_ bytes: [UInt8], for stamp: FileStamp) {
-            if youngBytes + bytes.capacity > generationBytes { self = State(old: young) }
-            young[stamp] = bytes
-            youngBytes += bytes.capacity + entryBytes
+        mutating func add(_ file: CompressedFile, for stamp: FileStamp) {
+            if youngBytes + file.bytes.capacity > generationBytes { self = State(old: young) }
+            young[stamp] = file
+            youngBytes += file.bytes.capacity + entryBytes
         }
     }
 
@@ -92,16 +117,16 @@ private final class CompressedFiles: Sendable {
 
     private let state = Mutex(State())
 
-    subscript(stamp: FileStamp) -> [UInt8]? {
+    subscript(stamp: FileStamp) -> CompressedFile? {
         state.withLock { state in
-            if let bytes = state.young[stamp] { return bytes }
-            let bytes: [UInt8]? = state.old[stamp]
-            if let bytes { state.add(bytes, for: stamp) }
-            return bytes
+            if let file = state.young[stamp] { return file }
+            let file: CompressedFile? = state.old[stamp]
+            if let file { state.add(file, for: stamp) }
+            return file
         }
     }
 
-    func add(_ bytes: [UInt8], for stamp: FileStamp) {
-        state.withLock { $0.add(bytes, for: stamp) }
+    func add(_ file: CompressedFile, for stamp: FileStamp) {
+        state.withLock { $0.add(file, for: stamp) }
     }
 }

@@ -26,6 +26,8 @@ final class FolderTransport: Transport, TurnHandler, DeadlineHandler {
     private var body: FileBody?
     /// What is still to be sent of a long file that is in memory.
     private var rest: ArraySlice<UInt8> = []
+    /// The file of which `rest` is a part; it counts as memory while a response has it.
+    private var compressed: CompressedFile?
     /// Bytes that were delivered and not consumed.
     private var unconsumed: Int = 0
     private var readAhead = ReadAhead()
@@ -68,7 +70,7 @@ final class FolderTransport: Transport, TurnHandler, DeadlineHandler {
 
     func cancel() {
         listener = nil
-        (body, rest) = (nil, [])
+        (body, rest, compressed) = (nil, [], nil)
         endJob()
     }
 
@@ -117,22 +119,22 @@ final class FolderTransport: Transport, TurnHandler, DeadlineHandler {
         let range: Range<Int> = reply.range
         listener?.upstreamSent(reply.head, body: range.isEmpty ? .some(.none) : .bytes(range.count))
         guard !range.isEmpty, listener != nil else { return end() }
-        guard let found else { return send(reply.text, range) }
+        guard let found else { return send(reply.text[range]) }
         switch found.content {
-        case .bytes(let bytes) where range.count <= TransportLimits.shortBytes:
-            return send(bytes, range)
         case .bytes(let bytes): rest = bytes[range]
+        case .compressed(let file): (rest, compressed) = (file.bytes[range], file)
         case .open(let file): body = FileBody(range, of: file, found.version)
         case .closed: return fail(.closed)
         }
+        if body == nil, range.count <= TransportLimits.shortBytes { return send(rest) }
         // sendfile needs a socket that has taken the head.
         if body?.isDirect == true { listener?.flush() } else { listener?.releaseHead() }
         sendContent()
         if job != nil { listener?.flush() }
     }
 
-    private func send(_ bytes: [UInt8], _ range: Range<Int>) {
-        listener?.upstreamSent(bytes.span.extracting(range))
+    private func send(_ whole: ArraySlice<UInt8>) {
+        listener?.upstreamSent(whole.span)
         end()
     }
 

@@ -95,8 +95,9 @@ struct FileSystem: Sendable {
 /// A regular file that a path has led to.
 struct FoundFile: Sendable {
     enum Content: Sendable {
-        /// All of a file that is closed already, or of a compressed one.
+        /// All of a file that is closed already.
         case bytes([UInt8])
+        case compressed(CompressedFile)
         case open(OpenFile)
         /// Only within a loop's search, which opens no file but the one that it sends.
         case closed(name: [CChar])
@@ -112,6 +113,7 @@ struct FoundFile: Sendable {
     func readAll() -> [UInt8]? {
         switch content {
         case .bytes(let bytes): return bytes
+        case .compressed(let file): return file.bytes
         case .closed: return nil
         case .open(let file):
             defer { withExtendedLifetime(file) {} }
