@@ -103,7 +103,7 @@ package final class MessageFeature: NodeFeature {
 
     /// Has an application answer the calls of other members.
     package var askWorker: CallMethod {
-        access.openRequests.counting { [calls] in $0.reply(with: calls.answer) }
+        access.openRequests.counting { [calls] in $0.reply(isShort: true, with: calls.answer) }
     }
 
     /// Takes the query of a member of a Serf cluster, on the gossip thread.

@@ -104,7 +104,7 @@ extension PeerMethod {
     /// Reads the body of each call within this method's limit, and replies with `handler`'s result.
     package func answered(by handler: @escaping Handler) -> CallMethod {
         let limit = rules.bodyLimit
-        let isShort: Bool = [.queue, .endWait, .jobSync].contains(self)
+        let isShort: Bool = [.event, .queue, .endWait, .jobSync].contains(self)
         return { call in
             call.reply(isShort: isShort) { request throws(CallError) in
                 try await handler(request.body.collect(upTo: limit), request)

@@ -48,7 +48,7 @@ struct CallRoute: Sendable {
             fields.nameMember(member)
         }
         let ticket = access.openRequests.add(.change, from: .listener(request.listener))
-        return .task(.node(after: timeout, cancelsWork: true)) {
+        return .shortTask(.node(after: timeout, cancelsWork: true), bytes: request.body.count) {
             [fields] () async throws(Problem) in
             defer { withExtendedLifetime(ticket) {} }
             var response: Response

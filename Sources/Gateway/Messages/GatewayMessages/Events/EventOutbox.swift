@@ -116,7 +116,7 @@ final class EventOutbox: Sendable {
             defer { state.wakeIfSent() }
             return (change(&state), state.queue.due)
         }
-        for name in due { sender.wake(name, sendNext) }
+        for name in due { sender.wake(name, on: ShortWork.executor(), sendNext) }
         return value
     }
 

@@ -21,8 +21,12 @@ final class KeyedTasks: Sendable {
     ///
     /// `step` returns whether it must be called again. A task that runs already keeps its function,
     /// so always pass the same.
-    func wake(_ key: String, _ step: @escaping @Sendable (String) async -> Bool) {
-        run(.key(key)) { await step(key) }
+    func wake(
+        _ key: String,
+        on executor: (any TaskExecutor)? = nil,
+        _ step: @escaping @Sendable (String) async -> Bool
+    ) {
+        run(.key(key), on: executor) { await step(key) }
     }
 
     /// Calls `check` in a task, to wake the members that are back; one call covers many changes.
@@ -33,9 +37,13 @@ final class KeyedTasks: Sendable {
         }
     }
 
-    private func run(_ job: Job, _ step: @escaping @Sendable () async -> Bool) {
+    private func run(
+        _ job: Job,
+        on executor: (any TaskExecutor)? = nil,
+        _ step: @escaping @Sendable () async -> Bool
+    ) {
         guard running.withLock({ $0.updateValue(true, forKey: job) }) == nil else { return }
-        Task {
+        Task(executorPreference: executor) { [self] in
             var hasMore = true
             while beginStep(of: job, hasMore: hasMore) { hasMore = await step() }
         }
