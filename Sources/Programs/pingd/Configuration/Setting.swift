@@ -9,8 +9,8 @@ import TextForms
 /// Each setting stands once, in a `SettingGroup`:
 ///
 /// ```swift
-/// Setting("http-threads", \.gateway.threads, .optional(.number(1...64)))
-///     .help("Threads that serve the API, 1 to 64. (default: 1)")
+/// Setting("http-max-fields", \.gateway.limits.fields, .number(8...10_000)).reloadable
+///     .help("Headers in a request; then 431. (default: 100)")
 /// ```
 ///
 /// Its flag, its variable, its key in the file, `--check-config` and the reload follow from there.
