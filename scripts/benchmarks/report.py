@@ -171,6 +171,15 @@ ROWS = [
         ratio_at_least=2),
     Row("batches, on two disks (NATS: no fsync)", "batches", "durable-rate", "", "nats",
         at_least=50_000, or_peer=True),
+    *(Row(f"CPU for a call {title}", "calls", what, "us", "nats", ratio_at_most=2)
+      for what, title in [("alone", "of 100 bytes, one client"), ("small", "of 100 bytes"),
+                          ("large", "of 100 kB")]),
+    *(Row(f"CPU for an event {title}", "events", what, "us", "nats", ratio_at_most=2)
+      for what, title in [("to-1", "to 1 subscriber"), ("to-100", "to 100 subscribers"),
+                          ("to-1000", "to 1,000 subscribers"), ("large", "of 10 kB")]),
+    *(Row(f"CPU of pingctl {title}", "pingctl", what, "ms", "curl", ratio_at_most=2)
+      for what, title in [("members", "members"), ("send", "send"),
+                          ("lines", "send --lines, 20,000 lines")]),
     Row("backlog of 1,000,000, CPU to store one", "backlog", "store-cpu", "us", "tenth",
         ratio_at_most=1.1),
     Row("backlog of 1,000,000, CPU to consume one", "backlog", "drain-cpu", "us", "tenth",
@@ -367,7 +376,7 @@ NAMES = {"api": "the HTTP API",
          "go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd",
          "nats": "NATS", "postgres": "PostgreSQL", "haproxy": "haproxy",
          "unwatched": "no crash detection", "caddy": "Caddy", "plain": "no rules",
-         "single": "one thread", "dnsmasq": "dnsmasq",
+         "single": "one thread", "dnsmasq": "dnsmasq", "curl": "curl",
          "direct": "no detours", "straight": "straight connection",
          "tenth": "a tenth of the size", "": ""}
 
