@@ -163,7 +163,7 @@ struct Flags<Group: SettingGroup>: ParsableArguments, CustomReflectable {
         let flags = try decoder.container(keyedBy: Name.self)
         for setting in Group.settings {
             let name = Name(stringValue: setting.name)
-            switch setting.form {
+            switch setting.shape.form {
             case .toggle:
                 let isGiven = try flags.decode(Flag<Bool>.self, forKey: name).wrappedValue
                 texts[setting.name] = isGiven ? ["true"] : nil
@@ -184,7 +184,7 @@ struct Flags<Group: SettingGroup>: ParsableArguments, CustomReflectable {
     private static func flag(_ setting: Setting) -> Any {
         let name = NameSpecification.customLong(setting.name)
         let help = ArgumentHelp(setting.words, valueName: setting.valueName)
-        return switch setting.form {
+        return switch setting.shape.form {
         case .toggle: Flag<Bool>(wrappedValue: false, name: name, help: help)
         case .value: Option<String?>(name: name, help: help)
         case .list: Option<[String]>(wrappedValue: [], name: name, help: help)

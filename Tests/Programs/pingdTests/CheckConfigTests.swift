@@ -42,7 +42,7 @@ import Testing
         #expect(lines["name"] == "n # --name")
         #expect(lines["label"] == "\"from file\" # \(file.path):1: label")
         #expect(lines["http-token-file"]?.hasSuffix(": 2 tokens") == true)
-        #expect(lines["join"] == "[\"a,b\"] # --join")
+        #expect(lines["join"] == "[a, b] # --join")
         #expect(lines["ping"] == "3s # PINGD_PING")
         #expect(lines["suspicion-mult"] == "9 # --suspicion-mult")
         #expect(lines["probe-interval"] == "1s # default of the profile")

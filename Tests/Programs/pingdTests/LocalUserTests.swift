@@ -118,11 +118,16 @@ import Testing
             try Settings.read(flags).gateway.users
                 == [7: Grant([.read, .send]), 8: Grant([.read], deployed: ["shop"])]
         )
-        #expect(UserGrantText.split("7=read,send, 8=queue=a,b") == ["7=read,send", "8=queue=a,b"])
+        let variable = try Settings.read(environment: [
+            "PINGD_HTTP_USER": "7=read,send, 8=queue=a,b"
+        ])
+        #expect(
+            variable.gateway.users == [7: Grant([.read, .send]), 8: Grant(queues: ["a", "b"])]
+        )
     }
 
     @Test(arguments: [
-        ("no-such-user=read", "this machine has no user"), ("7", "has no permissions"),
+        ("no-such-user=read", "this machine has no user"), ("7", "write it like www-data=read"),
         ("7=", "has no permissions"), ("7=write", "the permissions are unknown"),
     ])
     func `a wrong entry is refused`(text: String, words: String) throws {

@@ -208,7 +208,7 @@ import Testing
             let given = Setting.all.enumerated().filter { index, _ in (index + 1) >> bit & 1 == 1 }
                 .map(\.element)
             let arguments = given.flatMap { setting in
-                setting.form == .toggle ? ["--\(setting.name)"] : ["--\(setting.name)", "x"]
+                setting.shape.form == .toggle ? ["--\(setting.name)"] : ["--\(setting.name)", "x"]
             }
             guard case .run(let source) = try Invocation(arguments) else {
                 throw Settings.NotARun()
@@ -218,7 +218,7 @@ import Testing
                 texts
                     == Dictionary(
                         uniqueKeysWithValues: given.map {
-                            ($0.name, [$0.form == .toggle ? "true" : "x"])
+                            ($0.name, [$0.shape.form == .toggle ? "true" : "x"])
                         }
                     )
             )

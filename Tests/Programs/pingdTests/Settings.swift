@@ -39,11 +39,12 @@ enum Settings {
             guard let setting = Setting.all.first(where: { "--" + $0.name == argument }) else {
                 return nil
             }
-            if setting.form == .toggle {
+            if setting.shape.form == .toggle {
                 texts[setting.name] = ["true"]
             } else if let value = rest.popFirst(), !value.hasPrefix("-") {
                 texts[setting.name] =
-                    setting.form == .list ? texts[setting.name, default: []] + [value] : [value]
+                    setting.shape.form == .list
+                    ? texts[setting.name, default: []] + [value] : [value]
             } else {
                 return nil
             }

@@ -240,7 +240,10 @@ import Testing
         func policy(_ path: String) -> SitePolicy { .of("a.test", path, in: read.published) }
         #expect(policy("/x").isHidden && policy("/x").compresses)
         #expect(try policy("/in").guards[.allow] == .networks([SiteRuleText.network("192.0.2.1")]))
-        #expect(try read.services.rules == ServiceRuleText.rules(["web=b", "api=a"]))
+        let meant = try Settings.read(
+            file: "service-register: 127.0.0.1/32\nservice-allow: {web: b, api: a}"
+        )
+        #expect(read.services.rules == meant.services.rules)
     }
 
     @Test func `a path with a suffix gets the guards of its prefix, and loses none of its own`()

@@ -188,7 +188,7 @@ import Testing
     @Test func `a page that is empty, too large or in another encoding stops the start`() throws {
         let file: URL = try Temporary.folder().appending(path: "page")
         let pages: [String: Data] = [
-            "is empty": Data(), "larger than 512 KiB": Data(repeating: 65, count: 524_289),
+            "is empty": Data(), "larger than 524288 bytes": Data(repeating: 65, count: 524_289),
             ":2: not UTF-8": Data([65, 10, 0xE4, 65]),
         ]
         for (words, data) in pages {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import GatewayTraffic
 import TestSupport
 import Testing
 
@@ -360,14 +361,15 @@ import Testing
         ("a.test:\n    header: X-A: b", "in quotation marks"),
         ("a.test: {header: {-Server}}", #"removes no header; write Server: """#),
         ("a.test: {header: -Server}", #"write Server: """#),
-        ("a.test: {header: {Allow: [GET, PUT]}}", #"like Cache-Control: "private,"#),
+        ("a.test: {header: {Allow: [GET, PUT]}}", "join the values with a comma"),
         (#"a.test: {header: {"X-A:": 1}}"#, "not a header"),
         (#"a.test: {header: "X-A: 1 compress=true"}"#, "compress would be a part of"),
         ("a.test:\n    header:\n    - X-A: b\n    - Date: 1", "FILE:7: site: the header Date"),
         ("a.test: {allow: []}", "allow is empty"), ("a.test: {max-body: 0}", "leave the key out"),
         ("a.test: {password-file: }", "is empty"), ("a.test: {allow: office}", "not a network"),
         ("a.test: {max-body: 1M}", "4KiB"), ("a.test: {timeout: 48h}", "out of range"),
-        ("https://a.test: {buffer: no}", "without http://"), ("a.test: 5", "lines like"),
+        ("https://a.test: {buffer: no}", "without http://"), ("a.test: 5", "max-body=100MB"),
+        ("a.test: {max-body: {a: b}}", #"lines like "example.com: {max-body: 100MB}""#),
     ])
     func `a wrong rule gets its line and a remedy`(rule: String, words: String) throws {
         let file = "public-listen: :80\npublish: {a.test: web, c.test/x: web}\nsite:\n  " + rule
@@ -396,11 +398,17 @@ import Testing
         #expect(outcome.status == 0 && outcome.errors.contains(words), "\(outcome.errors)")
     }
 
-    @Test func `a variable keeps the commas of a header`() {
+    @Test func `a variable keeps the commas of a header`() throws {
         let texts = [
             "a.test header=Cache-Control: public, max-age=5", "a.test/x allow=10.0.0.1, ::1",
             "b buffer=no",
         ]
-        #expect(SiteRuleText.split(texts.joined(separator: ",")) == texts)
+        let sites = ["--public-listen", ":80", "--publish", "a.test=web,b=web"]
+        let variable = try Settings.read(
+            sites,
+            environment: ["PINGD_SITE": texts.joined(separator: ",")]
+        )
+        let flags = try Settings.read(sites + texts.flatMap { ["--site", $0] })
+        #expect(variable.published.rules.count == 3 && variable.differences(from: flags).isEmpty)
     }
 }

@@ -39,7 +39,9 @@ import Testing
     }
 
     @Test func `a tag ends its key at the first equals sign, also before an accent`() throws {
-        #expect(try TagMetadata.metadata(["k=\u{301}=v"]) == Array("{\"k\":\"\u{301}=v\"}".utf8))
+        #expect(
+            try Settings.read(["--meta", "k=\u{301}=v"]).tags == Array("{\"k\":\"\u{301}=v\"}".utf8)
+        )
     }
 
     @Test func `all keys of a file of Serf are answered at once`() throws {

@@ -116,15 +116,19 @@ import Testing
         }
     }
 
-    /// Expects that each variable with commas was read as a list: as one text it would be accepted,
-    /// too, and mean something else.
+    /// Expects that each variable with commas was read as a list or a map: as one text it would be
+    /// accepted too, and mean something else.
     private static func expectLists(of environment: [String: String], in report: String) throws {
         let settings = try YAMLTree.read(Data(report.utf8)) as? [String: Any] ?? [:]
         for (variable, text) in environment where text.contains(",") {
             guard variable.hasPrefix("PINGD_") else { continue }
             let name = variable.dropFirst(6).lowercased().replacing("_", with: "-")
             let items = text.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
-            #expect(settings[name] as? [String] == items, "\(variable)")
+            if let map = settings[name] as? [String: String] {
+                #expect(Set(map.map { "\($0)=\($1)" }) == Set(items), "\(variable)")
+            } else {
+                #expect(settings[name] as? [String] == items, "\(variable)")
+            }
         }
     }
 

@@ -47,10 +47,7 @@ enum ACMESettingGroup: SettingGroup {
         guard parts.count == 2, !parts.contains(""), text.utf8.count <= 254,
             text.utf8.allSatisfy({ 0x21...0x7E ~= $0 && !",:;<>?%\"\\".utf8.contains($0) })
         else {
-            throw SettingError(
-                "\(text.quoted) is not one email address",
-                nextStep: "write it like ops@example.com"
-            )
+            throw .invalid(text, "one email address", like: "ops@example.com")
         }
         return text
     }
@@ -96,7 +93,7 @@ enum ACMESettingGroup: SettingGroup {
 
     /// The lines of a file, without comments and empty ones.
     private static func lines(of path: String) throws(SettingError) -> [String] {
-        try SecretFile.text(path, limitBytes: fileLimit).textLines
+        try SettingFile.text(path, limitBytes: fileLimit, isSecret: true).text.textLines
             .map {
                 $0.split(whereSeparator: \.isWhitespace).prefix { !$0.hasPrefix("#") }.joined(
                     separator: " "

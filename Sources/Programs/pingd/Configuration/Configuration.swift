@@ -136,7 +136,7 @@ struct Configuration: Sendable {
         sockets: PassedSockets,
         running: Configuration? = nil
     ) throws(StartFailure) {
-        guard let name = given["name"]?.texts.last ?? hostName else {
+        guard let name = given["name"]?.text ?? hostName else {
             throw .configuration(
                 "this machine has no usable host name",
                 nextStep: "give the node one with --name"
@@ -148,12 +148,9 @@ struct Configuration: Sendable {
         self.sockets = sockets
         if let socket = sockets.standard { http = .passed(socket) }
         for setting in Setting.all {
-            guard let entry = given[setting.name] else { continue }
-            do throws(SettingError) {
-                guard entry.texts.allSatisfy(\.isWhole) else { throw .notUTF8 }
-                try setting.read(entry.texts, &self)
-            } catch {
-                throw StartFailure(error, at: entry.origin(of: error.item))
+            guard let node = given[setting.name] else { continue }
+            do { try setting.read(node, &self) } catch {
+                throw StartFailure(error, at: node.origin)
             }
         }
         // Another data directory needs a restart, and so does its keyring.
@@ -174,7 +171,7 @@ struct Configuration: Sendable {
         }
         if !gateway.users.isEmpty, gatewaySettings.knowsClients {
             throw refusal(
-                of: [UserGrantText.setting],
+                of: ["http-user"],
                 "with tokens or client certificates, the user of a client does not count",
                 nextStep: "remove it, and give that user a token or a certificate"
             )

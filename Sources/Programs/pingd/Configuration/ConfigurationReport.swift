@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GatewayRequests
-import JSONText
+import GatewayTraffic
 import TLS
 import TextForms
-import YAMLText
 
 /// Writes what `pingd --check-config` prints.
 extension Configuration {
@@ -15,7 +14,7 @@ extension Configuration {
     func report(isInUnit: Bool) throws(StartFailure) -> String {
         let remarks = try StartCheck.run(self, isInUnit: isInUnit).map { "# " + $0 }
         let lines = Setting.all.map { setting in
-            let value = given[setting.name].map { text(of: setting, $0.texts) }
+            let value = given[setting.name].map { text(of: setting, $0) }
             let line = "\(setting.name): " + (value ?? setting.text(self))
             let entry = line.hasSuffix(" ") ? String(line.dropLast()) : line
             return entry.leftAligned(width: 39) + " # " + remark(on: setting)
@@ -25,13 +24,12 @@ extension Configuration {
     }
 
     /// The value as it was given.
-    private func text(of setting: Setting, _ texts: [String]) -> String {
-        let isSecret: Bool =
-            setting.name == "key" || setting.name == "join" && JoinList.hasSecret(texts)
-        guard !isSecret else { return "(hidden)" }
-        let isSite: Bool = setting.name == SiteRuleText.setting
-        let scalars = (isSite ? texts.map(SiteRuleText.hidingSecret) : texts).map(Self.scalar)
-        return setting.form == .list ? "[\(scalars.joined(separator: ", "))]" : scalars[0]
+    private func text(of setting: Setting, _ node: SettingNode) -> String {
+        let isInvitation: Bool = setting.name == "join" && JoinList.hasSecret(node)
+        guard setting.name != "key", !isInvitation else { return "(hidden)" }
+        return node.yaml(isList: setting.shape.form == .list) {
+            $0.dropFirst().first?.trimmed == SiteRuleKey.requestHeader.rawValue
+        }
     }
 
     private func remark(on setting: Setting) -> String {
@@ -59,25 +57,5 @@ extension Configuration {
 
     private static func count(_ number: Int, _ noun: String) -> String {
         "\(number) \(noun)" + (number == 1 ? "" : "s")
-    }
-
-    /// Quotes what YAML could take for more than a word.
-    private static func scalar(_ value: String) -> String {
-        let isPlain = value.utf8.allSatisfy { byte in
-            switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "/"), UInt8(ascii: "."),
-                UInt8(ascii: "_"), UInt8(ascii: "-"), UInt8(ascii: "="):
-                true
-            case UInt8(ascii: ":"): !value.hasPrefix(":") && !value.hasSuffix(":")
-            default: false
-            }
-        }
-        guard isPlain, !value.hasPrefix("-"), !YAMLNode.isVoid(value) else {
-            var json = JSONWriter()
-            json.string(value)
-            return PrintableText.escaping(String(decoding: json.bytes, as: UTF8.self))
-        }
-        return value
     }
 }

@@ -10,7 +10,7 @@ enum DefaultName {
     /// that its volume's journal has.
     static func at(host: String?, _ given: GivenSettings) -> String? {
         guard given["name"] == nil, let host, isContainerID(host),
-            let directory = given["data-dir"]?.texts.last,
+            let directory = given["data-dir"]?.text,
             let former = JournalOwner.name(in: directory), isContainerID(former)
         else { return host }
         return former

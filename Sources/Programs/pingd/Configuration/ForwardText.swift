@@ -12,37 +12,25 @@ enum ForwardText {
     /// Forwards of one node.
     private static let limit: Int = 1_000
 
-    static func forwards(_ texts: [String]) throws(SettingError) -> [Forward] {
-        guard texts.count <= limit else {
-            throw SettingError(
-                "there are \(texts.count) forwards",
-                nextStep: "the limit is \(limit)"
-            )
-        }
-        var seen: Set<SocketAddress> = []
-        return try texts.map { text throws(SettingError) in
-            let forward: Forward = try forward(text)
-            guard seen.insert(forward.address).inserted else {
-                throw SettingError("\(forward.address) is given twice", nextStep: "remove one")
-            }
-            return forward
-        }
-    }
+    static let kind: SettingKind<[Forward]> =
+        .map("addr:port=name", like: example, commas: .inTexts, forwards)
+    private static let example: String = "127.0.0.1:5432=db"
 
-    private static func forward(_ text: String) throws(SettingError) -> Forward {
-        let parts: [String] = text.parts(separatedBy: "=").map(\.trimmed)
-        let standard = AddressText(address: "127.0.0.1", port: 0)
-        guard parts.count == 2, let service = ServiceName(parts[1]),
-            let given = try? AddressText(parts[0], standard: standard),
-            given.port != 0 || parts[0].hasSuffix(":0"),
-            let address = SocketAddress(literal: given.address, port: given.port)
-        else {
-            throw SettingError(
-                "\(text.quoted) is not valid",
-                nextStep: "write it like 127.0.0.1:5432=db"
-            )
+    private static func forwards(_ node: SettingNode) throws(SettingError) -> [Forward] {
+        var seen: Set<SocketAddress> = []
+        return try node.pairs { place, name throws(SettingError) in
+            let standard = AddressText(address: "127.0.0.1", port: 0)
+            guard let service = ServiceName(name),
+                let given = try? AddressText(place, standard: standard),
+                given.port != 0 || place.hasSuffix(":0"),
+                let address = SocketAddress(literal: given.address, port: given.port)
+            else { throw .invalid("\(place)=\(name)", like: example) }
+            guard seen.insert(address).inserted else { throw .twice("\(address)") }
+            guard seen.count <= limit else {
+                throw SettingError("there are too many", nextStep: "the limit is \(limit) forwards")
+            }
+            return Forward(address, to: service)
         }
-        return Forward(address, to: service)
     }
 }
 

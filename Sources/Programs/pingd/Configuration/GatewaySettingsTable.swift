@@ -9,7 +9,7 @@ import Memberlist
 /// Where the HTTP API listens, and for whom.
 enum HTTPSettings: SettingGroup {
     static let settings: [Setting] = [
-        Setting("http", \.http, listener)
+        Setting("http", \.http, .listener(HTTPAddress.reader(standard: .http)))
             .help(
                 "Where the HTTP API listens: ADDR:PORT, unix:PATH for a socket of mode "
                     + "0600, or fd:NAME for one that systemd passes. (default: the socket that "
@@ -25,17 +25,12 @@ enum HTTPSettings: SettingGroup {
                     + "that begin with # are comments. Beyond loopback, the API requires this "
                     + "or --http-tls-client-ca."
             ),
-        Setting(
-            "http-user",
-            \.gateway.users,
-            .list("user=permissions", UserGrantText.grants)
-        )
-        .reloadable
-        .help(
-            "What a user of this machine may do without a token, like www-data=read,send or "
-                + "ci=deploy=shop; repeatable. Root and pingd's own user may do everything. "
-                + "(default: other users see only members, status and metrics)"
-        ),
+        Setting("http-user", \.gateway.users, UserGrants.kind).reloadable
+            .help(
+                "What a user of this machine may do without a token, like www-data=read,send or "
+                    + "ci=deploy=shop; repeatable. Root and pingd's own user may do everything. "
+                    + "(default: other users see only members, status and metrics)"
+            ),
         Setting("http-allow", \.gateway.allowed, permissions).reloadable.permitting
             .help(
                 "What requests may do, whatever their token permits: read, send, operate, "
@@ -46,9 +41,9 @@ enum HTTPSettings: SettingGroup {
                 "Listen on a non-loopback address without tokens; every client there may do "
                     + "everything."
             ),
-        Setting("http-host", \.gateway.hosts, .list("name", hosts)).reloadable
+        Setting("http-host", \.gateway.hosts, .each("name", host)).reloadable
             .help("Another host name under which clients may call this node; repeatable."),
-        Setting("http-origin", \.gateway.origins, .list("origin", origins)).reloadable
+        Setting("http-origin", \.gateway.origins, .each("origin", origin)).reloadable
             .help(
                 "Web page that may use the API from a browser, like "
                     + "https://console.example.com; repeatable."
@@ -60,40 +55,21 @@ enum HTTPSettings: SettingGroup {
             ),
     ]
 
-    private static let listener = SettingKind<HTTPAddress>(
-        valueName: "addr:port",
-        read: { texts, configuration throws(SettingError) in
-            try HTTPAddress(texts[texts.count - 1], sockets: configuration.sockets)
-        },
-        text: { "\($0)" }
-    )
-
     private static let permissions = SettingKind<Set<Permission>>
         .list("groups", Permission.read, default: "[read, send, operate]")
 
-    private static func origins(_ texts: [String]) throws(SettingError) -> [WebOrigin] {
-        try PlainText.items(texts).map { text throws(SettingError) in
-            guard let origin = WebOrigin(text) else {
-                throw SettingError(
-                    "\(text.quoted) is not the origin of a web page",
-                    nextStep: "write it like https://console.example.com, without a path"
-                )
-            }
-            return origin
-        }
+    private static func origin(_ text: String) throws(SettingError) -> WebOrigin {
+        if let origin = WebOrigin(text) { return origin }
+        let example: String = "https://console.example.com, without a path"
+        throw .invalid(text, "the origin of a web page", like: example)
     }
 
-    private static func hosts(_ texts: [String]) throws(SettingError) -> [String] {
-        try PlainText.items(texts).map { text throws(SettingError) in
-            guard !text.contains(where: { " :/".contains($0) }) else {
-                throw SettingError(
-                    "\(text.quoted) is not a host name",
-                    nextStep: "write it without http:// and port",
-                    ofTarget: true
-                )
-            }
-            return try PlainText.line(text, limitBytes: 255)
+    private static func host(_ text: String) throws(SettingError) -> String {
+        guard !text.contains(where: { " :/".contains($0) }) else {
+            let step: String = "write it without http:// and port"
+            throw SettingError("\(text.quoted) is not a host name", nextStep: step, ofTarget: true)
         }
+        return try PlainText.line(text, limitBytes: 255)
     }
 }
 
@@ -164,7 +140,11 @@ enum ApplicationSettings: SettingGroup {
             ),
         Setting("proxy-methods", \.proxy.methods, .list("methods", methods)).permitting
             .help("HTTP methods that the application gets, like GET,POST. (default: all)"),
-        Setting("proxy-path", \.proxy.paths, .list("prefix", prefixes)).permitting
+        Setting(
+            "proxy-path",
+            \.proxy.paths,
+            .each("prefix", commas: .before { $0.hasPrefix("/") }, prefix)
+        ).permitting
             .help(
                 "Path that the application gets, with everything below it; repeatable. "
                     + "(default: all)"
@@ -184,21 +164,13 @@ enum ApplicationSettings: SettingGroup {
                 "Send the client's Host header to the application, instead of the "
                     + "application's own address."
             ),
-        Setting("proxy-listen", \.proxyAddress, .optional(listener))
+        Setting("proxy-listen", \.proxyAddress, .optional(.listener(ProxyAddress.init)))
             .help(
                 "Separate address for /proxy, where browsers open the pages of "
                     + "applications: ADDR:PORT, unix:PATH, or a host name of the API's listener. "
                     + "(default: the API's address)"
             ),
     ]
-
-    private static let listener = SettingKind<ProxyAddress>(
-        valueName: "addr:port",
-        read: { texts, configuration throws(SettingError) in
-            try ProxyAddress(texts[texts.count - 1], sockets: configuration.sockets)
-        },
-        text: { "\($0)" }
-    )
 
     private static func upstream(_ text: String) throws(SettingError) -> UpstreamAddress {
         do throws(UpstreamAddressError) {
@@ -208,8 +180,7 @@ enum ApplicationSettings: SettingGroup {
         }
     }
 
-    private static func methods(_ texts: [String]) throws(SettingError) -> Set<String> {
-        let methods = try PlainText.items(texts)
+    private static func methods(_ methods: [String]) throws(SettingError) -> Set<String> {
         for name in methods
         where name.utf8.count > 32 || !name.utf8.allSatisfy({ (0x41...0x5A).contains($0) }) {
             throw SettingError(
@@ -220,14 +191,10 @@ enum ApplicationSettings: SettingGroup {
         return Set(methods)
     }
 
-    private static func prefixes(_ texts: [String]) throws(SettingError) -> [String] {
-        for text in texts where !ProxySettings.isPrefix(text) {
-            throw SettingError(
-                "\(text.quoted) is not the beginning of a path in its plain form",
-                nextStep: "write it like /api, without dot segments and needless escapes"
-            )
-        }
-        return texts
+    private static func prefix(_ text: String) throws(SettingError) -> String {
+        if ProxySettings.isPrefix(text) { return text }
+        let example: String = "/api, without dot segments and needless escapes"
+        throw .invalid(text, "the beginning of a path in its plain form", like: example)
     }
 }
 
@@ -305,20 +272,12 @@ enum JournalSettings: SettingGroup {
             ),
         Setting("no-jobs", \.holdsQueues, .off)
             .help("Hold no job queues, and hand stored jobs over. Clients can still use queues."),
-        Setting("sqs", \.sqsAddress, .optional(sqsListener))
+        Setting("sqs", \.sqsAddress, .optional(.listener(HTTPAddress.reader(standard: .sqs))))
             .help(
                 "Serve the job queues in the protocol of Amazon SQS at this address, such as "
                     + "127.0.0.1:9324. It has the API's tokens and TLS."
             ),
     ]
-
-    private static let sqsListener = SettingKind<HTTPAddress>(
-        valueName: "addr:port",
-        read: { texts, configuration throws(SettingError) in
-            try HTTPAddress(texts[texts.count - 1], sockets: configuration.sockets, standard: .sqs)
-        },
-        text: { "\($0)" }
-    )
 }
 
 /// How the log is written.

@@ -5,29 +5,6 @@ import TextForms
 
 /// The settings that were given: flags beat variables, and variables beat the file.
 struct GivenSettings: Sendable {
-    /// What was given for one setting, and where.
-    struct Entry: Sendable {
-        /// At least one text; more than one only for a list.
-        var texts: [String]
-        var origin: Origin
-        /// The origin of each text; empty if all have `origin`.
-        var origins: [Origin] = []
-
-        func origin(of item: Int?) -> Origin {
-            item.flatMap { origins.dropFirst($0).first } ?? origin
-        }
-
-        /// Adds the items of a weaker entry that are about something else than its own.
-        mutating func merge(_ weaker: Entry, by subject: (String) -> String) {
-            let own = Set<String>(texts.map(subject))
-            origins = texts.indices.map(origin(of:))
-            for (index, text) in weaker.texts.enumerated() where !own.contains(subject(text)) {
-                texts.append(text)
-                origins.append(weaker.origin(of: index))
-            }
-        }
-    }
-
     /// Another name of `PINGD_JOIN`, from the original example of this protocol.
     static let seedVariable = "JOIN_ADDR"
 
@@ -40,7 +17,7 @@ struct GivenSettings: Sendable {
         var meant: String
     }
 
-    private var entries: [String: Entry] = [:]
+    private var entries: [String: SettingNode] = [:]
     /// The configuration file, if it sets nothing.
     private(set) var emptyFile: String?
     private(set) var mistypedVariables: [MistypedVariable] = []
@@ -51,51 +28,34 @@ struct GivenSettings: Sendable {
     ///
     /// An empty list of what is permitted is kept, so that it is refused: without the setting,
     /// everything is permitted.
-    init(flags: [String: [String]], environment: [String: String], file: ConfigurationFile?) {
+    init(flags: [String: [String]], environment: [String: String], file: ConfigurationFile?)
+        throws(StartFailure)
+    {
         mistypedVariables = Self.mistyped(environment)
         emptyFile = file.flatMap { $0.entries.isEmpty ? $0.path : nil }
-        let permitting = Set(Setting.all.filter(\.permits).map(\.variable))
-        let environment = environment.filter { !$0.value.isEmpty || permitting.contains($0.key) }
         for setting in Setting.all {
-            let name = setting.name
-            let flag: Entry? = flags[name].flatMap {
-                $0.isEmpty ? nil : Entry(texts: $0, origin: .flag(name))
+            let name: String = setting.name
+            var all: [SettingNode] = [
+                try setting.shape.node(of: flags[name] ?? [], at: .flag(name))
+            ]
+            for variable in [setting.variable] + (name == "join" ? [Self.seedVariable] : []) {
+                guard let text = environment[variable], !text.isEmpty || setting.shape.permits
+                else { continue }
+                all.append(try setting.shape.node(of: [text], at: .variable(variable)))
             }
-            let variable: Entry? = Self.entry(of: setting, in: environment)
-            let all: [Entry] = [flag, variable, file?.entries[name]].compactMap(\.self)
-            entries[name] = all.first
-            guard let subject = setting.subject else { continue }
-            for weaker in all.dropFirst() { entries[name]?.merge(weaker, by: subject) }
+            all = (all + [file?.entries[name]].compactMap(\.self)).filter { !$0.isEmpty }
+            entries[name] = name == "join" ? try JoinList.node(of: all) : all.first
+            for weaker in all.dropFirst() where setting.isMerged {
+                try entries[name]?.merge(weaker)
+            }
         }
-        // Addresses from a flag or a variable must not drop the key of an invitation.
-        for texts in [environment["PINGD_JOIN"].map { [$0] }, file?.entries["join"]?.texts]
-        where !JoinList.hasSecret(entries["join"]?.texts ?? []) {
-            entries["join"]?.texts += JoinList.secrets(in: texts ?? [])
-        }
-        if entries["data-dir"] == nil, let folders = environment[Self.stateVariable] {
-            entries["data-dir"] = Entry(
-                texts: [folders.part(before: ":")],
-                origin: .variable(Self.stateVariable)
+        if entries["data-dir"] == nil, let folders = environment[Self.stateVariable], folders != ""
+        {
+            entries["data-dir"] = .init(
+                folders.part(before: ":"),
+                at: .variable(Self.stateVariable)
             )
         }
-    }
-
-    private static func entry(of setting: Setting, in environment: [String: String]) -> Entry? {
-        guard let text = environment[setting.variable] else {
-            let seed: String? = setting.name == "join" ? environment[seedVariable] : nil
-            return seed.map { Entry(texts: [$0], origin: .variable(seedVariable)) }
-        }
-        let items: [String] =
-            switch setting.name {
-            case ServiceRuleText.setting: ServiceRuleText.split(text)
-            case UserGrantText.setting: UserGrantText.split(text)
-            case SiteRuleText.setting: SiteRuleText.split(text)
-            default: text.parts(separatedBy: ",")
-            }
-        return Entry(
-            texts: setting.form == .list ? items.map(\.trimmed) : [text],
-            origin: .variable(setting.variable)
-        )
     }
 
     /// The variables that begin like those of settings, and resemble one of them.
@@ -115,7 +75,7 @@ struct GivenSettings: Sendable {
         }
     }
 
-    subscript(name: String) -> Entry? { entries[name] }
+    subscript(name: String) -> SettingNode? { entries[name] }
 
     /// Where the first of these settings was given that was given at all.
     func origin(of names: [String]) -> Origin {
@@ -171,15 +131,8 @@ struct ConfigurationSource: Sendable {
     ) throws(StartFailure) -> Configuration {
         let path: String? = path(in: environment)
         if let path, !path.isWhole { throw StartFailure(.notUTF8, at: .flag("config")) }
-        guard !JoinList.hasSecret(flags["join"] ?? []) else {
-            let error = SettingError(
-                "every user of this machine can see flags, and an invitation has the key",
-                nextStep: "put it into PINGD_JOIN, or pass it to pingctl join -"
-            )
-            throw StartFailure(error, at: .flag("join"))
-        }
         let file = try path.map { path throws(StartFailure) in try ConfigurationFile(path: path) }
-        let given = GivenSettings(flags: flags, environment: environment, file: file)
+        let given = try GivenSettings(flags: flags, environment: environment, file: file)
         let name: String? = running == nil ? DefaultName.at(host: hostName, given) : hostName
         var configuration = try Configuration(
             given,
@@ -188,8 +141,7 @@ struct ConfigurationSource: Sendable {
             running: running
         )
         configuration.userKey = UserKey(environment)
-        let sites: GivenSettings.Entry? = given[SiteRuleText.setting]
-        configuration.guards = SiteGuards(sites?.texts ?? [])
+        configuration.guards = SiteGuards(given[SiteRuleText.setting])
         configuration.fileOfSites = path
         return configuration
     }

@@ -27,7 +27,9 @@ extension Grant {
     }
 
     private static func permissions(in text: String) throws(SettingError) -> Set<Permission> {
-        if let permissions = try? Permission.read([text]) { return permissions }
+        if let permissions = try? Permission.read(text.parts(separatedBy: ",").map(\.trimmed)) {
+            return permissions
+        }
         let step: String =
             if text.contains("queue") {
                 "to limit a client to queues, write only queue=NAME,NAME"
@@ -62,40 +64,32 @@ extension Grant {
     }
 }
 
-/// The values of `--http-user`, each `USER=PERMISSIONS`.
-enum UserGrantText {
-    static let setting: String = "http-user"
+/// Reads `--http-user`.
+enum UserGrants {
+    /// A variable is like `shop=read,send,ci=deploy=shop`.
+    static let kind: SettingKind<[UInt32: Grant]> = .map(
+        "user=permissions",
+        like: "www-data=read",
+        commas: .before { $0.contains("=") && !$0.part(before: "=").contains(" ") },
+        keys: .init { $0.trimmed },
+        grants
+    )
     /// Room for a user's entry in the system's database.
     private static let entryBytes: Int = 16_384
 
-    /// The entries of one user are one list, as in `shop: [read, send]` of the file.
-    static func grants(_ texts: [String]) throws(SettingError) -> [UInt32: Grant] {
+    /// The items of one user are one list, as in `shop: [read, send]` of the file.
+    private static func grants(_ node: SettingNode) throws(SettingError) -> [UInt32: Grant] {
         var lists: [UInt32: [String]] = [:]
-        for text in texts {
-            let parts: [String] = text.parts(separatedBy: "=", atMost: 2).map(\.trimmed)
-            guard parts.count == 2, !parts[1].isEmpty else {
-                throw SettingError(
-                    "\(parts[0].quoted) has no permissions",
-                    nextStep: "write it like www-data=read,send, or in the file "
-                        + "www-data: [read, send]"
-                )
-            }
-            lists[try id(of: parts[0]), default: []].append(parts[1])
-        }
         var grants: [UInt32: Grant] = [:]
-        for (id, list) in lists { grants[id] = try Grant(list.joined(separator: ",")) }
-        return grants
-    }
-
-    /// Splits a text like `shop=read,send,ci=deploy=shop` before each user.
-    static func split(_ text: String) -> [String] {
-        text.parts(separatedBy: ",").map(\.trimmed).reduce(into: []) { entries, item in
-            if entries.isEmpty || item.contains("=") && !item.part(before: "=").contains(" ") {
-                entries.append(item)
-            } else {
-                entries[entries.count - 1] += "," + item
+        _ = try node.pairs { user, text throws(SettingError) in
+            guard !text.isEmpty else {
+                throw SettingError("\(user.quoted) has no permissions", nextStep: "give read,send")
             }
+            let id: UInt32 = try id(of: user)
+            lists[id, default: []].append(text)
+            grants[id] = try Grant(lists[id, default: []].joined(separator: ","))
         }
+        return grants
     }
 
     private static func id(of name: String) throws(SettingError) -> UInt32 {

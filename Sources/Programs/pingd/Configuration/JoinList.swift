@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Terminal
-import TextForms
 
 /// The value of `join`: gossip addresses, each of which may be an invitation.
 struct JoinList: Equatable, Sendable {
@@ -12,9 +11,9 @@ struct JoinList: Equatable, Sendable {
     init() {}
 
     init(_ texts: [String]) throws(SettingError) {
-        for text in Self.items(texts) {
+        for text in texts {
             guard Self.isSecret(text) else {
-                addresses += try JoinText.addresses([text])
+                addresses.append(try JoinText.address(text))
                 continue
             }
             let invitation: Invitation
@@ -28,20 +27,30 @@ struct JoinList: Equatable, Sendable {
                 )
             }
             key = invitation.key
-            addresses += try JoinText.addresses([invitation.address])
+            addresses.append(try JoinText.address(invitation.address))
         }
     }
 
-    /// The items that have a key, or a part of one.
-    static func secrets(in texts: [String]) -> [String] { items(texts).filter(isSecret) }
+    /// The strongest of these nodes; its addresses do not drop the invitation of a weaker one.
+    static func node(of all: [SettingNode]) throws(StartFailure) -> SettingNode? {
+        guard var node = all.first, let invited = all.first(where: hasSecret) else {
+            return all.first
+        }
+        guard case .flag = invited.origin else {
+            if !hasSecret(node) { node.items += invited.items.filter { isSecret($0.text) } }
+            return node
+        }
+        let error = SettingError(
+            "every user of this machine can see flags, and an invitation has the key",
+            nextStep: "put it into PINGD_JOIN, or pass it to pingctl join -"
+        )
+        throw StartFailure(error, at: invited.origin)
+    }
 
-    static func hasSecret(_ texts: [String]) -> Bool { !secrets(in: texts).isEmpty }
+    /// Whether an item has a key, or a part of one.
+    static func hasSecret(_ node: SettingNode) -> Bool { node.texts.contains(where: isSecret) }
 
     private static func isSecret(_ text: String) -> Bool {
         Invitation.resembles(text) && !text.hasPrefix("http://") && !text.hasPrefix("https://")
-    }
-
-    private static func items(_ texts: [String]) -> [String] {
-        texts.flatMap { $0.parts(separatedBy: ",") }.map(\.trimmed)
     }
 }

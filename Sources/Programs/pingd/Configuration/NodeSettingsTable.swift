@@ -48,8 +48,7 @@ enum ClusterSettingGroup: SettingGroup {
     static let settings: [Setting] = [
         Setting("profile", \.profile, .choice("profile"))
             .help("Set of timings: lan, wan or local. (default: lan)"),
-        Setting("meta", \.tags, .list("key=value", TagMetadata.metadata))
-            .reloadable(by: .tags)
+        Setting("meta", \.tags, tags).reloadable(by: .tags)
             .help("A tag of this node that all members see; repeatable, 512 bytes together."),
         Setting("label", \.node.label, .value("text", label, text: { _ in "" }))
             .help("Name of the cluster. Only nodes with the same label talk to each other."),
@@ -83,10 +82,14 @@ enum ClusterSettingGroup: SettingGroup {
     }
 
     /// `prepareKeys()` reads the file, whose default depends on other settings.
-    private static let keyring = SettingKind<[[UInt8]]>(
-        valueName: "file",
-        read: { _, _ in [] },
-        text: { _ in "" }
+    private static let keyring = SettingKind<[[UInt8]]>(valueName: "file", read: { _, _ in [] })
+
+    private static let tags: SettingKind<[UInt8]> = .map(
+        "key=value",
+        like: "zone=1a",
+        commas: .beforeKeys,
+        keys: .init { $0 },
+        TagMetadata.metadata
     )
 }
 
@@ -115,7 +118,7 @@ enum ProtocolSettings: SettingGroup {
             .help("Highest supported version of that protocol. (default: 0)"),
         Setting("delegate-protocol-version", \.node.delegateVersions.current, .number(0...255))
             .help("Version of that protocol that this node uses. (default: 0)"),
-        Setting("cidrs-allowed", \.node.cidrsAllowed, .list("cidr", PlainText.items)).permitting
+        Setting("cidrs-allowed", \.node.cidrsAllowed, .list("cidr") { $0 }).permitting
             .help("Network that members may be in, like 10.0.0.0/8; repeatable. (default: any)"),
         Setting("require-node-names", \.node.requireNodeNames, .on).ofProfile
             .help("Never contact a node whose name is unknown; write join addresses as NAME/ADDR."),
@@ -168,8 +171,12 @@ enum TuningSettings: SettingGroup {
             ),
         Setting("disable-tcp-pings", \.node.disableTcpPings, .on).ofProfile
             .help("Do not fall back to TCP when a member does not answer over UDP."),
-        Setting("disable-tcp-pings-for-node", \.node.disableTcpPingsForNode, .list("name", names))
-            .help("Do not fall back to TCP for this member; repeatable."),
+        Setting(
+            "disable-tcp-pings-for-node",
+            \.node.disableTcpPingsForNode,
+            .list("name") { Set($0) }
+        )
+        .help("Do not fall back to TCP for this member; repeatable."),
         Setting("awareness-max-multiplier", \.node.profile.awarenessMaxMultiplier, .count).ofProfile
             .help(
                 "How many times longer than usual this node may wait for answers while it "
@@ -219,8 +226,4 @@ enum TuningSettings: SettingGroup {
         Setting("send-buffer-bytes", \.node.sendBufferBytes, .optional(.size())).ofProfile
             .help("Size of the socket's send buffer, in bytes. (default: the system's)"),
     ]
-
-    private static func names(_ texts: [String]) throws(SettingError) -> Set<String> {
-        Set(try PlainText.items(texts))
-    }
 }

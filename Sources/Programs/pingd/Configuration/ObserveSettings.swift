@@ -12,7 +12,7 @@ import WireSecurity
 /// The cluster that pingd watches without joining it.
 enum ObserveSettings: SettingGroup {
     static let settings: [Setting] = [
-        Setting("observe", \.observing.addresses, .list("addr", JoinText.addresses)).reloadable
+        Setting("observe", \.observing.addresses, .each("addr", JoinText.address)).reloadable
             .help(
                 "Gossip address of a member to watch instead of joining; repeatable, or separated "
                     + "by commas. pingd then opens no gossip port, and serves members, events, "

@@ -19,45 +19,45 @@ enum PublicSettingGroup: SettingGroup {
                     + "https://ADDR:PORT for TLS; repeatable. :80 means all IPv4 addresses, "
                     + "and [::]:80 all addresses."
             ),
-        Setting("publish", \.published.publications, .list("host=service", publications)).reloadable
+        Setting("publish", \.published.publications, SiteOptions.publications).reloadable
             .help(
                 "Lead a host, or a path of it, to a service: example.com=web, "
                     + "example.com/api=api, *.example.com=web, or *=web for all other hosts; "
                     + "repeatable."
             ),
-        Setting("public-redirect", \.published.redirects, .list("host=host", SiteOptions.redirects))
-            .reloadable
+        Setting("public-redirect", \.published.redirects, SiteOptions.redirects).reloadable
             .help(
                 "Redirect a host to another, with the same path and query: "
                     + "www.example.com=example.com; repeatable."
             ),
-        Setting("site", \.published.rules, rules).reloadable.merged(by: SiteRuleText.subject)
+        Setting("site", \.published.rules, SiteRuleText.kind).reloadable.merged
             .help(
                 "A rule for a published host, or a path of it: "
                     + "\"example.com/git timeout=10m\"; repeatable. The keys are \(siteKeys)."
             ),
-        Setting("public-page", \.published.pages, .list("status=path", SiteOptions.pages))
-            .reloadable
+        Setting("public-page", \.published.pages, SiteOptions.pages).reloadable
             .help(
                 "A file to show for 502, 503, 504 or maintenance: 503=/etc/pingd/503.html, or "
                     + "example.com/503=PATH for one host; repeatable."
             ),
-        Setting("public-maintenance", \.published.maintenance, .list("host", SiteOptions.hosts))
-            .reloadable
+        Setting("public-maintenance", \.published.maintenance, SiteOptions.maintenance).reloadable
             .help("Answer 503 with the maintenance page for this published host; repeatable."),
-        Setting("service-sticky", \.published.stickiness, .list("name=how", SiteOptions.stickiness))
-            .reloadable
+        Setting("service-sticky", \.published.stickiness, SiteOptions.stickiness).reloadable
             .help(
                 "Keep each visitor at one instance of a service: web=cookie or web=address; "
                     + "repeatable. address holds for --forward too."
             ),
-        Setting("public-cert", \.publicCertificates, .list("path", PublicCertificates.read))
-            .reloadable
-            .help(
-                "A PEM file with a certificate and its key, a directory with fullchain.pem and "
-                    + "privkey.pem, a site's directory of Caddy or acme.sh, or a directory of "
-                    + "those; repeatable. HTTP is redirected to HTTPS for the hosts that they name."
-            ),
+        Setting(
+            "public-cert",
+            \.publicCertificates,
+            .list("path", commas: .inTexts, PublicCertificates.read)
+        )
+        .reloadable
+        .help(
+            "A PEM file with a certificate and its key, a directory with fullchain.pem and "
+                + "privkey.pem, a site's directory of Caddy or acme.sh, or a directory of "
+                + "those; repeatable. HTTP is redirected to HTTPS for the hosts that they name."
+        ),
         Setting(
             "public-acme-webroot",
             \.published.challengeRoot,
@@ -115,66 +115,24 @@ enum PublicSettingGroup: SettingGroup {
         return names.dropLast().joined(separator: ", ") + " and " + (names.last ?? "")
     }
 
-    private static let rules = SettingKind<[SitePlace: SiteRule]>(
-        form: .list,
-        valueName: "rule",
-        read: SiteRuleText.rules,
-        text: { _ in "" }
-    )
-
     private static let listeners = SettingKind<[PublicListenAddress]>(
-        form: .list,
+        shape: SettingShape(form: .list),
         valueName: "addr:port",
-        read: { texts, configuration throws(SettingError) in
-            try PlainText.items(texts).map { text throws(SettingError) in
-                try PublicListenAddress(text, sockets: configuration.sockets)
-            }
-        },
-        text: { _ in "" }
-    )
-
-    private static func publications(_ texts: [String]) throws(SettingError) -> [Publication] {
-        var places: Set<String> = []
-        return try PlainText.items(texts).map { text throws(SettingError) in
-            let sides: [String] = text.parts(separatedBy: "=").map(\.trimmed)
-            guard sides.count == 2, let service = ServiceName(sides[1]) else {
-                throw SettingError(
-                    "\(text.quoted) does not name a service",
-                    nextStep: "write it like example.com=web"
-                )
-            }
-            guard let publication = Publication(sides[0], service: service) else {
-                throw SettingError(
-                    "\(sides[0].quoted) is not a host with an optional plain path",
-                    nextStep: "write it like "
-                        + "example.com or example.com/api, in ASCII and without http:// and port"
-                )
-            }
-            guard places.insert(publication.host + publication.prefix).inserted else {
-                throw SettingError("\(sides[0].quoted) is published twice", nextStep: "remove one")
-            }
-            return publication
+        read: { node, all throws(SettingError) in
+            try node.pairs { _, text throws(SettingError) in try .init(text, sockets: all.sockets) }
         }
-    }
+    )
 
     private static func proxies(_ texts: [String]) throws(SettingError) -> TrustedProxies {
         var proxies = TrustedProxies()
-        for text in try PlainText.items(texts) {
-            if text == "unix" {
-                proxies.includesUnix = true
-            } else {
-                proxies.networks.append(try SiteRuleText.network(text))
-            }
-        }
+        proxies.includesUnix = texts.contains("unix")
+        proxies.networks = try texts.filter { $0 != "unix" }.map(SiteRuleText.network)
         return proxies
     }
 
     private static func path(_ text: String) throws(SettingError) -> String {
         guard Publication.isPlain(text), text != "/" else {
-            throw SettingError(
-                "\(text.quoted) is not a path of its own",
-                nextStep: "write it like /.ready"
-            )
+            throw .invalid(text, "a path of its own", like: "/.ready")
         }
         return text
     }
@@ -192,10 +150,7 @@ enum PublicSettingGroup: SettingGroup {
 
     private static func origin(_ text: String) throws(SettingError) -> WebOrigin {
         guard let origin = WebOrigin(text) else {
-            throw SettingError(
-                "\(text.quoted) is not valid",
-                nextStep: "write it like http://gw2.example.com"
-            )
+            throw .invalid(text, like: "http://gw2.example.com")
         }
         return origin
     }

@@ -32,7 +32,9 @@ enum TokenFile {
 
     /// Reads at least one token.
     static func read(path: String) throws(SettingError) -> [BearerToken] {
-        let bytes = Array(try SecretFile.text(path, limitBytes: limitBytes).utf8)
+        let bytes = Array(
+            try SettingFile.text(path, limitBytes: limitBytes, isSecret: true).text.utf8
+        )
         var tokens: [BearerToken] = []
         let lines = bytes.split(separator: 0x0A, omittingEmptySubsequences: false)
         for (index, line) in lines.enumerated() {
@@ -82,10 +84,10 @@ enum TokenFile {
 }
 
 /// Reads the files that settings name, and rejects a secret that every user can read.
-enum SecretFile {
-    /// - `hasSecret`: whether the text is one that must be private.
+enum SettingFile {
+    /// - `hasSecret`: whether the content is one that must be private.
     static func read(_ path: String, limitBytes: Int, hasSecret: ([UInt8]) -> Bool = { _ in true })
-        throws(SettingError) -> [UInt8]
+        throws(SettingError) -> (bytes: [UInt8], access: FileAccess)
     {
         let file: (bytes: [UInt8], access: FileAccess)
         do {
@@ -93,22 +95,21 @@ enum SecretFile {
         } catch .unreadable(let errno) {
             throw SettingError(.unreadable(path, errno: errno), ofTarget: true)
         } catch {
-            throw SettingError(
-                "\(path) is larger than \(limitBytes) bytes",
-                nextStep: "use another file",
-                ofTarget: true
-            )
+            let problem: String = "\(path) is larger than \(limitBytes) bytes"
+            throw SettingError(problem, nextStep: "use another file", ofTarget: true)
         }
         guard file.access.isPrivate || !hasSecret(file.bytes) else { throw exposure(of: path) }
-        return file.bytes
+        return file
     }
 
-    static func text(_ path: String, limitBytes: Int) throws(SettingError) -> String {
-        let bytes: [UInt8] = try read(path, limitBytes: limitBytes)
+    static func text(_ path: String, limitBytes: Int, isSecret: Bool = false) throws(SettingError)
+        -> (text: String, access: FileAccess)
+    {
+        let (bytes, access) = try read(path, limitBytes: limitBytes) { _ in isSecret }
         guard let text = InputFile.text(bytes) else {
             throw SettingError(.notUTF8(path, bytes), ofTarget: true)
         }
-        return text
+        return (text, access)
     }
 
     /// - `alternative`: another way to keep the secret.

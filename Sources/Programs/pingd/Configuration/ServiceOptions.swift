@@ -12,29 +12,30 @@ struct InstanceScope: Hashable, Sendable, CustomStringConvertible {
 
     var description: String { id.map { "\(service)/\($0)" } ?? service.text }
 
-    /// Splits `SCOPE=VALUE`.
-    static func pair(_ text: String, like example: String) throws(SettingError) -> (
-        scope: InstanceScope, value: String
-    ) {
-        let parts: [String] = text.parts(separatedBy: "=", atMost: 2).map(\.trimmed)
-        guard parts.count == 2 else {
-            throw SettingError("\(text.quoted) is not valid", nextStep: "write it like \(example)")
-        }
-        let names: [String] = parts[0].parts(separatedBy: "/", atMost: 2)
-        guard let service = names.first.flatMap({ ServiceName($0) }) else {
+    /// The service of a setting that cannot differ between its instances.
+    func whole(like value: String) throws(SettingError) -> ServiceName {
+        guard id != nil else { return service }
+        throw SettingError("it holds for all instances", nextStep: "write \(service)=\(value)")
+    }
+}
+
+extension InstanceScope {
+    /// Only the name of the service ignores case.
+    static func keys(isOptional: Bool = false) -> SettingShape.Keys {
+        .init(isOptional: isOptional) { (try? InstanceScope($0.trimmed).description) ?? $0 }
+    }
+
+    init(_ text: String) throws(SettingError) {
+        let names: [String] = text.parts(separatedBy: "/", atMost: 2)
+        guard let service = ServiceName(names[0]) else {
             throw SettingError(
-                "\(parts[0].quoted) is not the name of a service",
+                "\(text.quoted) is not the name of a service",
                 nextStep: "use 1 to 63 letters, digits and hyphens, without a hyphen at either end"
             )
         }
-        guard names.count == 2 else { return (InstanceScope(service: service), parts[1]) }
-        guard let id = InstanceID(names[1]) else {
-            throw SettingError(
-                "\(names[1].quoted) is not an id",
-                nextStep: "use \(InstanceID.rule)"
-            )
-        }
-        return (InstanceScope(service: service, id: id), parts[1])
+        self.init(service: service, id: names.dropFirst().first.flatMap { InstanceID($0) })
+        guard names.count == 2, id == nil else { return }
+        throw SettingError("\(names[1].quoted) is not an id", nextStep: "use \(InstanceID.rule)")
     }
 }
 
@@ -93,30 +94,20 @@ struct ServiceOptions: Sendable {
     }
 
     fileprivate static func read(
-        _ texts: [String],
+        _ node: SettingNode,
         of option: InstanceOption,
-        _ configuration: Configuration
-    ) throws(SettingError) -> Values {
-        let isTime: Bool = option == .checkInterval || option == .checkTimeout
+        _ all: Configuration
+    )
+        throws(SettingError) -> Values
+    {
         var values: Values = [:]
-        for text in texts {
-            var scope: InstanceScope? = nil
-            var value: String = text
-            if !isTime || text.contains("=") {
-                (scope, value) = try InstanceScope.pair(
-                    text,
-                    like: option == .check ? "api=/healthz" : "NAME=VALUE"
-                )
-            }
-            if isTime {
-                value = try SettingKind.time(InstanceOption.times).read([value], configuration).text
-            }
+        _ = try node.pairs { key, text throws(SettingError) in
+            let scope: InstanceScope? = key.isEmpty ? nil : try InstanceScope(key)
+            let time: SettingKind<Duration> = .time(InstanceOption.times)
+            var value: String = option.isTime ? try time.read(SettingNode(text), all).text : text
             if let scope, let earlier = values[scope] {
-                guard option == .tags || option == .checkStatus else {
-                    throw SettingError(
-                        "the service \(scope) is given twice",
-                        nextStep: "remove one"
-                    )
+                guard [.tags, .checkStatus].contains(option) else {
+                    throw .twice("the service \(scope)")
                 }
                 value = earlier + "," + value
             }
@@ -127,6 +118,9 @@ struct ServiceOptions: Sendable {
 }
 
 extension InstanceOption {
+    /// Whether a value without a key holds for all instances.
+    fileprivate var isTime: Bool { self == .checkInterval || self == .checkTimeout }
+
     /// `service-check-host` for `checkHost`.
     var settingName: String {
         "service-" + rawValue.map { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.joined()
@@ -134,17 +128,18 @@ extension InstanceOption {
 }
 
 extension Setting {
-    /// The names of the settings whose values begin with an `InstanceScope`, except `service`.
-    static let ofInstances = Set<String>(InstanceOption.allCases.map(\.settingName))
-
     init(_ option: InstanceOption, _ valueName: String, default text: String = "") {
-        let kind = SettingKind<ServiceOptions.Values>(
+        let keys: SettingShape.Keys = InstanceScope.keys(isOptional: option.isTime)
+        let shape = SettingShape(
             form: .list,
+            commas: option == .checkCommand ? .inVariables : option.isTime ? .all : .beforeKeys,
+            example: option == .check ? "api=/healthz" : "NAME=VALUE"
+        ) { $0.isEmpty ? keys : nil }
+        let kind = SettingKind<ServiceOptions.Values>(
+            shape: shape,
             valueName: valueName,
-            read: { texts, configuration throws(SettingError) in
-                try ServiceOptions.read(texts, of: option, configuration).filter {
-                    $0.key != nil || $0.value != text
-                }
+            read: { node, all throws(SettingError) in
+                try ServiceOptions.read(node, of: option, all).filter { $0 != nil || $1 != text }
             },
             text: { _ in text }
         )

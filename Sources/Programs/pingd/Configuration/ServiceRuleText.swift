@@ -9,44 +9,32 @@ import TextForms
 enum ServiceRuleText {
     static let setting: String = "service-allow"
 
-    /// Reads texts like `db=web1,api-*,tag:role=app`; those of one service add up.
-    static func rules(_ texts: [String]) throws(SettingError) -> [ServiceName: MemberRule] {
+    /// A variable is like `db=web1,api-*,tag:role=app,admin=ops`.
+    static let kind: SettingKind<[ServiceName: MemberRule]> = .map(
+        "name=members",
+        like: "db=web1",
+        commas: .before { $0.contains("=") && !$0.hasPrefix(MemberRule.tagPrefix) },
+        rules
+    )
+
+    /// The items of one service add up.
+    private static func rules(_ node: SettingNode) throws(SettingError) -> [ServiceName: MemberRule]
+    {
         var rules: [ServiceName: MemberRule] = [:]
-        for text in texts {
-            let (scope, members) = try InstanceScope.pair(text, like: "db=web1,api-*")
-            guard scope.id == nil else {
-                throw SettingError(
-                    "a rule holds for all instances",
-                    nextStep: "write \(scope.service)=MEMBERS"
-                )
-            }
+        _ = try node.pairs { key, members throws(SettingError) in
+            let service: ServiceName = try InstanceScope(key).whole(like: "MEMBERS")
             guard !members.isEmpty else {
-                throw SettingError(
-                    "the rule for \(scope) names no member",
-                    nextStep: "write * to allow all"
-                )
+                let problem: String = "the rule for \(service) names no member"
+                throw SettingError(problem, nextStep: "write * to allow all")
             }
             for entry in members.parts(separatedBy: ",").map(\.trimmed) {
-                guard rules[scope.service, default: MemberRule()].add(entry) else {
+                guard rules[service, default: MemberRule()].add(entry) else {
                     throw SettingError(
                         "\(entry.quoted) is not valid",
                         nextStep: "use names, patterns like web-* and tags "
                             + "like tag:role=web, separated by commas"
                     )
                 }
-            }
-        }
-        return rules
-    }
-
-    /// Splits a variable like `db=web1,web2,admin=ops` before each name of a service.
-    static func split(_ text: String) -> [String] {
-        var rules: [String] = []
-        for item in text.parts(separatedBy: ",").map(\.trimmed) {
-            if rules.isEmpty || item.contains("=") && !item.hasPrefix(MemberRule.tagPrefix) {
-                rules.append(item)
-            } else {
-                rules[rules.count - 1] += "," + item
             }
         }
         return rules

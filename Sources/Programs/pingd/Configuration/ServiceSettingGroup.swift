@@ -11,8 +11,7 @@ import TextForms
 /// The services of this node, and the host names under which clients reach all services.
 enum ServiceSettingGroup: SettingGroup {
     static let settings: [Setting] = [
-        Setting("service", \.services.definitions, .list("name=address", definitions))
-            .reloadable(by: .services)
+        Setting("service", \.services.definitions, instances).reloadable(by: .services)
             .help(
                 "An application beside this node, which all nodes reach as "
                     + "/services/NAME/proxy/…, like api=http://127.0.0.1:3000; repeatable. The "
@@ -54,29 +53,28 @@ enum ServiceSettingGroup: SettingGroup {
             .help("Time between two checks, or NAME=TIME for one service. (default: 1s)"),
         Setting(.checkTimeout, "time", default: "2s")
             .help("How long a check may take, or NAME=TIME for one service. (default: 2s)"),
-        Setting("service-register", \.services.registrable, .list("cidr", registrationRules))
-            .reloadable(by: .services)
+        Setting("service-register", \.services.registrable, registrable).reloadable(by: .services)
             .help(
                 "Let clients register instances at any port in this network, like 127.0.0.1/32, "
                     + "or one service only at its own ports, like shop=127.0.0.1:20000-20999. "
                     + "file:/srv or shop=file:/srv/shop allows that folder and those below it. "
                     + "Repeatable. (default: off)"
             ),
-        Setting("service-allow", \.services.rules, .list("name=members", ServiceRuleText.rules))
-            .reloadable(by: .services).permitting.merged { $0.part(before: "=").trimmed }
+        Setting("service-allow", \.services.rules, ServiceRuleText.kind)
+            .reloadable(by: .services).permitting.merged
             .help(
                 "The members that may reach a service of this node, like "
                     + "db=web1,api-*,tag:role=app; repeatable. (default: all for HTTP, none for "
                     + "tcp://)"
             ),
-        Setting("forward", \.forwards, .list("addr:port=name", ForwardText.forwards)).reloadable
+        Setting("forward", \.forwards, ForwardText.kind).reloadable
             .help(
                 "Lead each TCP connection to this address to a healthy instance of a tcp:// "
                     + "service, like 127.0.0.1:5432=db; repeatable."
             ),
         Setting("forward-insecure", \.isForwardInsecure, .on).reloadable
             .help("Let forwards listen on non-loopback addresses, although they take no tokens."),
-        Setting("service-domain", \.gateway.serviceDomains, .list("domain", domains)).reloadable
+        Setting("service-domain", \.gateway.serviceDomains, .each("domain", domain)).reloadable
             .help(
                 "On --proxy-listen, the host NAME.DOMAIN leads to the service NAME, as "
                     + "NAME.localhost does; repeatable."
@@ -95,25 +93,27 @@ enum ServiceSettingGroup: SettingGroup {
             ),
     ]
 
+    private static let instances: SettingKind<[InstanceDefinition]> = .map(
+        "name=address",
+        like: "api=http://127.0.0.1:3000",
+        commas: .inTexts,
+        keys: InstanceScope.keys(),
+        definitions
+    )
+
+    private static let registrable: SettingKind<[RegistrationRule]> =
+        .map("cidr", like: "shop=127.0.0.1:20000-20999", keys: .init(isOptional: true)) {
+            node throws(SettingError) in try node.pairs(registrationRule)
+        }
+
     /// Several instances of a service that have no id are named after their addresses.
-    private static func definitions(_ texts: [String]) throws(SettingError) -> [InstanceDefinition]
+    private static func definitions(_ node: SettingNode) throws(SettingError)
+        -> [InstanceDefinition]
     {
-        guard texts.count <= ServiceOffer.limit else {
-            throw SettingError(
-                "there are \(texts.count) instances",
-                nextStep: "the limit is \(ServiceOffer.limit)"
-            )
-        }
-        let pairs: [(scope: InstanceScope, value: String)] = try texts.map {
-            text throws(SettingError) in
-            try InstanceScope.pair(text, like: "api=http://127.0.0.1:3000")
-        }
-        let counts: [InstanceScope: Int] = Dictionary(
-            pairs.map { ($0.scope, 1) },
-            uniquingKeysWith: +
-        )
+        let repeated = Set<String>(node.children.filter { $0.items.count > 1 }.map(\.key.trimmed))
         var seen: Set<InstanceScope> = []
-        return try pairs.map { scope, value throws(SettingError) in
+        return try node.pairs { key, value throws(SettingError) in
+            let scope = try InstanceScope(key)
             var definition: InstanceDefinition
             do throws(DefinitionError) {
                 definition = try InstanceDefinition(scope.service, at: value)
@@ -121,10 +121,12 @@ enum ServiceSettingGroup: SettingGroup {
                 throw SettingError(quoting: "\(value.quoted) \(error.predicate)")
             }
             definition.id =
-                scope.id ?? (counts[scope] == 1 ? .standard : id(of: definition.address))
+                scope.id ?? (repeated.contains(key) ? id(of: definition.address) : .standard)
             let full = InstanceScope(service: scope.service, id: definition.id)
-            guard seen.insert(full).inserted else {
-                throw SettingError("the instance \(full) is given twice", nextStep: "remove one")
+            guard seen.insert(full).inserted else { throw .twice("the instance \(full)") }
+            guard seen.count <= ServiceOffer.limit else {
+                let step: String = "the limit is \(ServiceOffer.limit)"
+                throw SettingError("there are too many instances", nextStep: step)
             }
             return definition
         }
@@ -138,30 +140,20 @@ enum ServiceSettingGroup: SettingGroup {
             ?? InstanceID(hash.value.hexadecimal(digits: 16)) ?? .standard
     }
 
-    private static func registrationRules(_ texts: [String]) throws(SettingError)
-        -> [RegistrationRule]
+    private static func registrationRule(_ service: String, _ place: String) throws(SettingError)
+        -> RegistrationRule
     {
-        try PlainText.items(texts).map { text throws(SettingError) in
-            guard let rule = RegistrationRule(text) else {
-                throw SettingError(
-                    "\(text.quoted) is neither a network, nor the ports of a service, nor a folder",
-                    nextStep: "write it like 127.0.0.1/32, file:/srv or shop=127.0.0.1:20000-20999"
-                )
-            }
-            return rule
-        }
+        let text: String = service.isEmpty ? place : "\(service)=\(place)"
+        if let rule = RegistrationRule(text) { return rule }
+        throw SettingError(
+            "\(text.quoted) is neither a network, nor the ports of a service, nor a folder",
+            nextStep: "write it like 127.0.0.1/32, file:/srv or shop=127.0.0.1:20000-20999"
+        )
     }
 
-    private static func domains(_ texts: [String]) throws(SettingError) -> [String] {
-        try PlainText.items(texts).map { text throws(SettingError) in
-            guard HostName.isValid(text), !text.hasPrefix(".") else {
-                throw SettingError(
-                    "\(text.quoted) is not a domain",
-                    nextStep: "write it like apps.example.com"
-                )
-            }
-            return HostName.canonical(text)
-        }
+    static func domain(_ text: String) throws(SettingError) -> String {
+        if HostName.isValid(text), !text.hasPrefix(".") { return HostName.canonical(text) }
+        throw .invalid(text, "a domain", like: "apps.example.com")
     }
 }
 

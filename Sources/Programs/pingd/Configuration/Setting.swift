@@ -15,15 +15,6 @@ import TextForms
 ///
 /// Its flag, its variable, its key in the file, `--check-config` and the reload follow from there.
 struct Setting: Sendable {
-    /// How a setting is given.
-    enum Form {
-        /// A flag without a value; `true` or `false` in a variable and in the file.
-        case toggle
-        case value
-        /// A flag that may be repeated, a variable with commas, or a list in the file.
-        case list
-    }
-
     /// A step of a reload that the node can refuse; its settings then keep their values.
     enum ReloadStep {
         case keys, tags, services
@@ -31,7 +22,7 @@ struct Setting: Sendable {
 
     /// The name of the flag and of the key in the file.
     let name: String
-    let form: Form
+    private(set) var shape: SettingShape
     /// What `--help` calls the value.
     let valueName: String?
     /// What `--help` says of the setting.
@@ -42,17 +33,13 @@ struct Setting: Sendable {
     private(set) var reloadStep: ReloadStep?
     /// Whether `--check-config` attributes the default to the profile.
     private(set) var isOfProfile = false
-    /// Whether the setting lists what is permitted; without the setting, everything is.
+    /// Whether a flag or a variable replaces only the keys that it has, and keeps the file's others.
     ///
-    /// An empty list is an error, because it could be meant to permit nothing.
-    private(set) var permits = false
-    /// What an item of a list is about; a flag then replaces only the file's items about the same.
-    ///
-    /// Lists of guards have it, so that a flag for one place does not open the others.
-    private(set) var subject: (@Sendable (String) -> String)?
+    /// Maps of guards have it, so that a flag for one place does not open the others.
+    private(set) var isMerged = false
 
-    /// Parses one or more texts, and sets the value in the configuration.
-    let read: @Sendable ([String], inout Configuration) throws(SettingError) -> Void
+    /// Sets the value in the configuration.
+    let read: @Sendable (SettingNode, inout Configuration) throws(SettingError) -> Void
     /// The value as the file would have it; empty if the setting is off.
     let text: @Sendable (Configuration) -> String
     let agrees: @Sendable (Configuration, Configuration) -> Bool
@@ -64,10 +51,10 @@ struct Setting: Sendable {
         _ kind: SettingKind<Value>
     ) {
         self.name = name
-        form = kind.form
+        shape = kind.shape
         valueName = kind.valueName
-        read = { texts, configuration throws(SettingError) in
-            configuration[keyPath: path] = try kind.read(texts, configuration)
+        read = { node, configuration throws(SettingError) in
+            configuration[keyPath: path] = try kind.read(node, configuration)
         }
         text = { kind.text($0[keyPath: path]) }
         agrees = { $0[keyPath: path] == $1[keyPath: path] }
@@ -78,11 +65,8 @@ struct Setting: Sendable {
     var reloadable: Setting { with { $0.reloads = true } }
     func reloadable(by step: ReloadStep) -> Setting { reloadable.with { $0.reloadStep = step } }
     var ofProfile: Setting { with { $0.isOfProfile = true } }
-    var permitting: Setting { with { $0.permits = true } }
-
-    func merged(by subject: @escaping @Sendable (String) -> String) -> Setting {
-        with { $0.subject = subject }
-    }
+    var permitting: Setting { with { $0.shape.permits = true } }
+    var merged: Setting { with { $0.isMerged = true } }
 
     private func with(_ change: (inout Setting) -> Void) -> Setting {
         var setting = self
@@ -143,14 +127,14 @@ extension Setting {
     }
 }
 
-/// What a setting takes: how texts become its value, and how the value is written.
+/// What a setting takes: how a node becomes its value, and how the value is written.
 struct SettingKind<Value: SendableMetatype>: Sendable {
-    var form = Setting.Form.value
+    var shape = SettingShape()
     var valueName: String?
-    /// Reads the texts; the configuration has the settings that come earlier in `Setting.all`.
-    let read: @Sendable ([String], Configuration) throws(SettingError) -> Value
+    /// Reads the node; the configuration has the settings that come earlier in `Setting.all`.
+    let read: @Sendable (SettingNode, Configuration) throws(SettingError) -> Value
     /// Writes a default as the file would have it; empty if the setting is off.
-    let text: @Sendable (Value) -> String
+    var text: @Sendable (Value) -> String = { _ in "" }
 
     /// One text, read by `parse`.
     static func value(
@@ -158,36 +142,74 @@ struct SettingKind<Value: SendableMetatype>: Sendable {
         _ parse: @escaping @Sendable (String) throws(SettingError) -> Value,
         text: @escaping @Sendable (Value) -> String = { "\($0)" }
     ) -> Self {
-        SettingKind(
+        Self(
             valueName: name,
-            read: { texts, _ throws(SettingError) in try parse(texts[texts.count - 1]) },
+            read: { node, _ throws(SettingError) in try parse(node.text) },
             text: text
+        )
+    }
+
+    /// The address of a listener, which may be one of the sockets that systemd has passed.
+    static func listener(
+        _ parse: @escaping @Sendable (String, PassedSockets) throws(SettingError) -> Value
+    ) -> Self {
+        Self(
+            valueName: "addr:port",
+            read: { node, all throws(SettingError) in try parse(node.text, all.sockets) },
+            text: { "\($0)" }
         )
     }
 
     /// Any number of texts, read together by `parse`.
     static func list(
         _ name: String,
+        commas: SettingShape.Commas = .all,
         _ parse: @escaping @Sendable ([String]) throws(SettingError) -> Value,
         default text: String = ""
     ) -> Self {
-        SettingKind(
-            form: .list,
+        Self(
+            shape: SettingShape(form: .list, commas: commas),
             valueName: name,
-            read: { texts, _ throws(SettingError) in try parse(texts) },
+            read: { node, _ throws(SettingError) in
+                guard !node.texts.contains("") else { throw .empty }
+                return try parse(node.texts)
+            },
             text: { _ in text }
         )
     }
 
-    /// A value that is off by default.
-    static func optional<Wrapped>(_ kind: SettingKind<Wrapped>) -> Self
-    where Value == Wrapped? {
-        SettingKind(
-            form: kind.form,
-            valueName: kind.valueName,
-            read: { texts, configuration throws(SettingError) in
-                try kind.read(texts, configuration)
+    /// Any number of texts, each read by `parse`.
+    static func each<Element>(
+        _ name: String,
+        commas: SettingShape.Commas = .all,
+        _ parse: @escaping @Sendable (String) throws(SettingError) -> Element
+    ) -> Self where Value == [Element] {
+        list(name, commas: commas) { texts throws(SettingError) in try texts.map(parse) }
+    }
+
+    /// Keys with one or more texts each; a flag has `KEY=VALUE`.
+    static func map(
+        _ name: String,
+        like example: String,
+        commas: SettingShape.Commas = .all,
+        keys: SettingShape.Keys = .init(),
+        _ parse: @escaping @Sendable (SettingNode) throws(SettingError) -> Value
+    ) -> Self {
+        Self(
+            shape: SettingShape(form: .list, commas: commas, example: example) {
+                $0.isEmpty ? keys : nil
             },
+            valueName: name,
+            read: { node, _ throws(SettingError) in try parse(node) }
+        )
+    }
+
+    /// A value that is off by default.
+    static func optional<Wrapped>(_ kind: SettingKind<Wrapped>) -> Self where Value == Wrapped? {
+        Self(
+            shape: kind.shape,
+            valueName: kind.valueName,
+            read: { node, all throws(SettingError) in try kind.read(node, all) },
             text: { $0.map(kind.text) ?? "" }
         )
     }
@@ -210,15 +232,14 @@ extension SettingKind<Bool> {
 
     private static func toggle(_ meaning: Bool) -> Self {
         SettingKind(
-            form: .toggle,
-            read: { texts, _ throws(SettingError) in
-                let text = texts[texts.count - 1]
-                switch text.lowercased() {
+            shape: SettingShape(form: .toggle),
+            read: { node, _ throws(SettingError) in
+                switch node.text.lowercased() {
                 case "true", "yes", "on", "1": return meaning
                 case "false", "no", "off", "0": return !meaning
                 default:
                     throw SettingError(
-                        "\(text.quoted) is not a switch",
+                        "\(node.text.quoted) is not a switch",
                         nextStep: "write true or false"
                     )
                 }

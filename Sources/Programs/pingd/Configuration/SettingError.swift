@@ -9,8 +9,8 @@ struct SettingError: Error, Equatable {
     let text: FailureText
     /// Whether the file or socket that the value names is wrong, not the value.
     let isOfTarget: Bool
-    /// The index of the wrong text, if the file has the setting's texts on lines of their own.
-    private(set) var item: Int?
+    /// Where the wrong part of a list or a map was given.
+    private(set) var origin: Origin?
 
     init(_ text: FailureText, ofTarget: Bool = false) {
         self.text = text
@@ -26,9 +26,9 @@ struct SettingError: Error, Equatable {
         self.init(FailureText(quoting: sentence), ofTarget: ofTarget)
     }
 
-    func about(item: Int) -> SettingError {
+    func at(_ origin: Origin?) -> SettingError {
         var error: SettingError = self
-        error.item = item
+        error.origin = self.origin ?? origin
         return error
     }
 
@@ -41,6 +41,15 @@ extension SettingError {
         "is not UTF-8",
         nextStep: "check the encoding of the terminal or the script that it comes from"
     )
+
+    /// - `what`: completes "is not", such as "a host".
+    static func invalid(_ text: String, _ what: String = "valid", like example: String) -> Self {
+        SettingError("\(text.quoted) is not \(what)", nextStep: "write it like \(example)")
+    }
+
+    static func twice(_ subject: String) -> SettingError {
+        SettingError("\(subject) is given twice", nextStep: "remove one")
+    }
 
     static func tooLong(_ text: String, limit: Int) -> SettingError {
         SettingError("is \(text.utf8.count) bytes long", nextStep: "the limit is \(limit)")

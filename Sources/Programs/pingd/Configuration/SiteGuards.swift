@@ -4,49 +4,47 @@ import GatewayTraffic
 import TextForms
 import YAMLText
 
-/// The guards of sites that a file asks for, even if it cannot be loaded.
+/// The guards of sites that the files ask for, even if they cannot be loaded.
 ///
 /// A refused reload keeps the old rules. The operator may then take a site for guarded that is not.
 struct SiteGuards: Sendable {
-    /// The rules as `SiteRuleText` reads them.
-    private var rules: Set<String> = []
-    /// How often a file that is no YAML has a guard's key.
+    /// Each is a place, a key and its items.
+    private var rules: Set<[String]> = []
+    /// How often the files whose rules cannot be read have a guard's key.
     private var mentions: Int = 0
 
-    init() {}
-
-    /// An unknown key may be a mistyped guard.
-    init(_ texts: [String]) {
-        rules = Set(texts.filter { SiteRuleKey(rawValue: Self.key(of: $0))?.isOfGuard != false })
-    }
+    init(_ sites: SettingNode? = nil) { add(sites) }
 
     init(inFileAt path: String?) {
-        self.init()
-        guard let path, let text = try? ConfigurationFile.read(path).text else { return }
-        guard case .mapping(let settings)? = (try? YAMLReader.document(text))?.content else {
-            let words = text.split(separator: "\n").map { $0.part(before: "#") }.joined(
-                separator: " "
-            )
-            .split { $0.isWhitespace || "{,".contains($0) }
-            mentions = words.count {
-                $0.hasSuffix(":") && SiteRuleKey(rawValue: String($0.dropLast()))?.isOfGuard == true
-            }
+        let limit: Int = ConfigurationFile.limitBytes
+        guard let path, let text = try? SettingFile.text(path, limitBytes: limit).text else {
             return
         }
-        switch settings.first(where: { $0.key.text == SiteRuleText.setting })?.value.content {
-        case .mapping(let sites):
-            self = SiteGuards(SiteRuleText.texts(of: sites)?.map(\.text) ?? [])
-        case .sequence(let items): self = SiteGuards(items.compactMap(\.text))
-        default: break
+        do {
+            guard case .mapping(let settings)? = try YAMLReader.document(text)?.content,
+                let yaml = settings.first(where: { $0.key.text == SiteRuleText.setting })?.value
+            else { return }
+            add(try SiteRuleText.kind.shape.node(of: yaml, line: 0) { _ in .standard })
+        } catch {
+            let words = text.textLines.flatMap {
+                $0.part(before: "#").split { $0.isWhitespace || "{,".contains($0) }
+            }
+            mentions += words.count {
+                $0.hasSuffix(":") && SiteRuleKey(rawValue: String($0.dropLast()))?.isOfGuard == true
+            }
+        }
+    }
+
+    /// An unknown key may be a mistyped guard.
+    private mutating func add(_ sites: SettingNode?) {
+        for site in sites?.children ?? [] {
+            for entry in site.children where SiteRuleKey(rawValue: entry.key)?.isOfGuard != false {
+                rules.insert([site.key, entry.key] + entry.texts)
+            }
         }
     }
 
     func exceed(_ running: SiteGuards) -> Bool {
-        let keys = Set<String>(running.rules.map { $0.part(before: "=") })
-        return !rules.isSubset(of: running.rules) || mentions > keys.count
-    }
-
-    private static func key(of text: String) -> String {
-        text.trimmed.parts(separatedBy: " ", atMost: 2).last?.part(before: "=").trimmed ?? ""
+        !rules.isSubset(of: running.rules) || rules.count + mentions > running.rules.count
     }
 }

@@ -10,34 +10,25 @@ enum SiteHeaderText {
     /// Bytes of all headers of one key of a rule.
     private static let headerBytes: Int = 16 << 10
 
-    static func add(_ text: String, to headers: inout [SiteRule.Header]) throws(SettingError) {
-        let header: SiteRule.Header = try header(text)
-        guard !header.isReserved else {
-            throw SettingError(
-                "the header \(header.name) is part of how pingd sends a response",
-                nextStep: "remove it"
-            )
-        }
-        try append(header, to: &headers)
-    }
-
-    static func add(_ text: String, toRequest headers: inout [SiteRule.Header]) throws(SettingError)
+    /// Adds a header of the key `header` or `request-header`; a text without a value is refused.
+    static func add(_ name: String, _ value: String?, as key: SiteRuleKey, to rule: inout SiteRule)
+        throws(SettingError)
     {
-        // The value may be a secret.
-        let name = String(text.prefix { $0.isLetter || $0.isNumber || "-_".contains($0) })
-        let header: SiteRule.Header = try header(text, shownAs: name == text ? name : name + "...")
-        if !header.isScriptName { try checkSettable(header.name) }
+        let header: SiteRule.Header = try header(name, value)
+        guard key == .requestHeader else {
+            guard header.isReserved else { return try append(header, to: &rule.headers) }
+            let problem: String = "the header \(name) is part of how pingd sends a response"
+            throw SettingError(problem, nextStep: "remove it")
+        }
+        if !header.isScriptName { try checkSettable(name) }
         try Placeholders.refuse(in: header.value)
         let host: String? = Publication.host(HostPort(authority: header.value).host)
-        if header.name.lowercased() == "host",
+        if name.lowercased() == "host",
             host?.hasPrefix("*") != false || header.value.contains(where: { " /".contains($0) })
         {
-            throw SettingError(
-                "\(header.value.quoted) is not a host",
-                nextStep: "write it like Host: localhost:3000"
-            )
+            throw .invalid(header.value, "a host", like: "Host: localhost:3000")
         }
-        try append(header, to: &headers)
+        try append(header, to: &rule.requestHeaders)
     }
 
     /// Reads the value of `auth-host`.
@@ -46,10 +37,7 @@ enum SiteHeaderText {
         guard let host = Publication.host(parts.host), !host.hasPrefix("*"),
             parts.port.map({ HostPort.portNumber($0) != nil }) != false
         else {
-            throw SettingError(
-                "\(text.quoted) is not a host",
-                nextStep: "write it like auth.example.com, without https://; or off"
-            )
+            throw .invalid(text, "a host", like: "auth.example.com, without https://; or off")
         }
         return host + (parts.port.map { ":" + $0 } ?? "")
     }
@@ -58,7 +46,7 @@ enum SiteHeaderText {
     static func names(in text: String) throws(SettingError) -> [String] {
         let names: [String] = text.parts(separatedBy: ",").map(\.trimmed)
         for name in names {
-            guard (try? header(name + ": x"))?.name == name, name.lowercased() != "host" else {
+            guard (try? header(name, "x")) != nil, name.lowercased() != "host" else {
                 throw SettingError(
                     "\(name.quoted) is no header that a login server can set",
                     nextStep: "write it like [Remote-User, Remote-Email]"
@@ -77,37 +65,36 @@ enum SiteHeaderText {
         )
     }
 
-    private static func header(_ text: String, shownAs shown: String? = nil) throws(SettingError)
+    private static func header(_ name: String, _ value: String?) throws(SettingError)
         -> SiteRule.Header
     {
-        let pair: [String] = text.parts(separatedBy: ":", atMost: 2).map(\.trimmed)
-        let isName: Bool = pair[0].allSatisfy {
+        let word: Substring = name.prefix {
             $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
         }
-        guard !pair[0].hasPrefix("-") else {
-            throw SettingError(
-                "\((shown ?? text).quoted) removes no header",
-                nextStep: "write \(isName ? pair[0].dropFirst() : "NAME"): \"\""
-            )
+        // What follows the name may be a secret.
+        let shown: String = (word == name ? name : word + "...").quoted
+        guard !name.hasPrefix("-") else {
+            let step: String = "write \(word == name ? name.dropFirst() : "NAME"): \"\""
+            throw SettingError("\(shown) removes no header", nextStep: step)
         }
-        guard pair.count == 2, isName, !pair[0].isEmpty, !text.hasPrefix(pair[0] + "::"),
-            pair[1].utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F })
+        guard let value, word == name, !name.isEmpty, !value.hasPrefix(":"),
+            value.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F })
         else {
             throw SettingError(
-                "\((shown ?? text).quoted) is not a header",
-                nextStep: pair.count == 2
+                "\(shown) is not a header",
+                nextStep: value != nil
                     ? "write one line like X-Frame-Options: DENY"
                     : #"write it like Cache-Control: "private, no-store", or with "" to remove one"#
             )
         }
-        if let key = furtherKey(in: pair[1]) {
+        if let key = furtherKey(in: value) {
             throw SettingError(
-                "\(key) would be a part of the header \(pair[0])",
+                "\(key) would be a part of the header \(name)",
                 nextStep: "give each key in a rule of its own"
             )
         }
         // No shell or YAML has read the quotation marks within a flag.
-        return SiteRule.Header(pair[0], pair[1] == "\"\"" ? "" : pair[1])
+        return SiteRule.Header(name, value == "\"\"" ? "" : value)
     }
 
     private static func append(_ header: SiteRule.Header, to headers: inout [SiteRule.Header])

@@ -2,133 +2,93 @@
 
 import GatewayTraffic
 import ServiceRouting
-import Terminal
 import TextForms
 
-/// Reads the settings that add to what is published: redirects, pages, maintenance and stickiness.
+/// Reads the settings about what is published: sites, redirects, pages, maintenance and stickiness.
 enum SiteOptions {
-    static func redirects(_ texts: [String]) throws(SettingError) -> [String: HostRedirect] {
-        var redirects: [String: HostRedirect] = [:]
-        for text in try PlainText.items(texts) {
-            let (source, target) = try pair(text, like: "www.example.com=example.com")
-            guard let redirect = HostRedirect(target) else {
-                throw SettingError(
-                    "\(target.quoted) is not a target",
-                    nextStep: "write it like example.com or "
-                        + "https://example.com:8443, without a path"
-                )
-            }
-            guard redirects.updateValue(redirect, forKey: try host(source)) == nil else {
-                throw SettingError("\(source.quoted) is redirected twice", nextStep: "remove one")
-            }
-        }
-        return redirects
+    /// Makes two spellings of a host with a prefix equal.
+    @Sendable static func canonical(_ place: String) -> String {
+        SitePlace(place.trimmed)?.text ?? place
     }
 
-    static func hosts(_ texts: [String]) throws(SettingError) -> Set<String> {
-        Set(
-            try PlainText.items(texts).map { text throws(SettingError) in
-                text == Publication.anyHost ? text : try host(text)
-            }
-        )
-    }
-
-    /// Reads texts like `503=busy.html` and `example.com/maintenance=soon.html`, and their files.
-    static func pages(_ texts: [String]) throws(SettingError) -> ErrorPages {
-        var pages = ErrorPages()
-        for text in texts {
-            let (place, path) = try pair(text, like: "503=/etc/pingd/503.html")
-            let names: [String] = place.parts(separatedBy: "/", atMost: 2)
-            guard let occasion = names.last.flatMap(ErrorPages.Occasion.init) else {
-                throw SettingError(
-                    "\(place.quoted) has no page",
-                    nextStep: "use 502, 503, 504 or maintenance, or write it like example.com/503"
-                )
-            }
-            let site: String? = names.count == 2 ? try host(names[0]) : nil
-            let page: ErrorPages.Page = try page(at: path)
-            guard pages.byHost[site, default: [:]].updateValue(page, forKey: occasion) == nil else {
-                throw SettingError("\(place.quoted) has two pages", nextStep: "remove one")
+    static let publications: SettingKind<[Publication]> =
+        .map("host=service", like: "example.com=web", keys: .init(canonical: canonical)) {
+            node throws(SettingError) in
+            var places: Set<SitePlace> = []
+            return try node.pairs { key, name throws(SettingError) in
+                guard places.insert(try place(key)).inserted else { throw .twice(key.quoted) }
+                guard let found = ServiceName(name).flatMap({ Publication(key, service: $0) })
+                else { throw .invalid(name, "the name of a service", like: "example.com=web") }
+                return found
             }
         }
-        return pages
-    }
 
-    static func stickiness(_ texts: [String]) throws(SettingError) -> [ServiceName: Stickiness] {
-        var services: [ServiceName: Stickiness] = [:]
-        for text in try PlainText.items(texts) {
-            let (scope, word) = try InstanceScope.pair(text, like: "web=cookie")
-            guard scope.id == nil else {
-                throw SettingError(
-                    "it holds for all instances",
-                    nextStep: "write \(scope.service)=\(word)"
-                )
-            }
-            guard let kind = Stickiness(rawValue: word.lowercased()) else {
-                throw .notAChoice(word, of: Stickiness.self)
-            }
-            guard services.updateValue(kind, forKey: scope.service) == nil else {
-                throw SettingError("\(scope.service) is given twice", nextStep: "remove one")
+    static let redirects: SettingKind<[String: HostRedirect]> =
+        .map("host=host", like: "www.example.com=example.com") { node throws(SettingError) in
+            try node.dictionary { source, target throws(SettingError) in
+                if let redirect = HostRedirect(target) { return (try host(source), redirect) }
+                let example: String = "example.com or https://example.com:8443, without a path"
+                throw .invalid(target, "a target", like: example)
             }
         }
-        return services
-    }
 
-    private static func pair(_ text: String, like example: String) throws(SettingError)
-        -> (String, String)
-    {
-        let sides: [String] = text.parts(separatedBy: "=", atMost: 2).map(\.trimmed)
-        guard sides.count == 2, !sides.contains("") else {
-            throw SettingError("\(text.quoted) is not valid", nextStep: "write it like \(example)")
+    static let maintenance: SettingKind<Set<String>> =
+        .list("host") { texts throws(SettingError) in
+            Set(try texts.filter { $0 != Publication.anyHost }.map(host))
+                .union(texts.filter { $0 == Publication.anyHost })
         }
-        return (sides[0], sides[1])
+
+    /// A key is like `503` or `example.com/maintenance`.
+    static let pages: SettingKind<ErrorPages> =
+        .map("status=path", like: "503=/etc/pingd/503.html", commas: .inTexts) {
+            node throws(SettingError) in
+            var pages = ErrorPages()
+            _ = try node.pairs { place, path throws(SettingError) in
+                let names: [String] = place.parts(separatedBy: "/", atMost: 2)
+                guard let occasion = names.last.flatMap(ErrorPages.Occasion.init) else {
+                    throw SettingError(
+                        "\(place.quoted) has no page",
+                        nextStep:
+                            "use 502, 503, 504 or maintenance, or write it like example.com/503"
+                    )
+                }
+                let site: String? = names.count == 2 ? try host(names[0]) : nil
+                guard pages.byHost[site]?[occasion] == nil else { throw .twice(place.quoted) }
+                pages.byHost[site, default: [:]][occasion] = try page(at: path)
+            }
+            return pages
+        }
+
+    static let stickiness: SettingKind<[ServiceName: Stickiness]> =
+        .map("name=how", like: "web=cookie") { node throws(SettingError) in
+            try node.dictionary { key, word throws(SettingError) in
+                guard let kind = Stickiness(rawValue: word.lowercased()) else {
+                    throw .notAChoice(word, of: Stickiness.self)
+                }
+                return (try InstanceScope(key).whole(like: word), kind)
+            }
+        }
+
+    static func place(_ text: String) throws(SettingError) -> SitePlace {
+        if let place = SitePlace(text) { return place }
+        let example: String =
+            "example.com or example.com/api, in ASCII and without http:// and port"
+        throw .invalid(text, "a host with an optional plain path", like: example)
     }
 
     private static func host(_ text: String) throws(SettingError) -> String {
-        guard let host = Publication.host(text), host != Publication.anyHost else {
-            throw SettingError(
-                "\(text.quoted) is not a host",
-                nextStep: "write it like example.com, in ASCII and without http://, port and path"
-            )
-        }
-        return host
+        if let host = Publication.host(text), host != Publication.anyHost { return host }
+        throw .invalid(
+            text,
+            "a host",
+            like: "example.com, in ASCII and without http://, port and path"
+        )
     }
 
     static func page(at path: String) throws(SettingError) -> ErrorPages.Page {
-        let bytes = Array(try text(at: path, limitBytes: ErrorPages.Page.limit, of: "page").utf8)
-        guard !bytes.isEmpty else {
-            throw SettingError(
-                "\(path) is empty",
-                nextStep: "write the page into it",
-                ofTarget: true
-            )
-        }
-        return ErrorPages.Page(bytes, path: path)
-    }
-
-    /// Reads a file of text as UTF-8; `kind` is what an error calls it.
-    static func text(at path: String, limitBytes limit: Int, of kind: String) throws(SettingError)
-        -> String
-    {
-        let bytes: [UInt8]
-        do {
-            bytes = try InputFile.read(path, limitBytes: limit)
-        } catch {
-            switch error {
-            case .unreadable(let errno):
-                throw SettingError(.unreadable(path, errno: errno), ofTarget: true)
-            case .tooLarge:
-                throw SettingError(
-                    "\(path) is larger than \(limit / 1_024) KiB",
-                    nextStep: "use a smaller \(kind)",
-                    ofTarget: true
-                )
-            }
-        }
-        guard let text = InputFile.text(bytes) else {
-            throw SettingError(.notUTF8(path, bytes), ofTarget: true)
-        }
-        return text
+        let text: String = try SettingFile.text(path, limitBytes: ErrorPages.Page.limit).text
+        if !text.isEmpty { return ErrorPages.Page(Array(text.utf8), path: path) }
+        throw SettingError("\(path) is empty", nextStep: "write the page into it", ofTarget: true)
     }
 }
 

@@ -5,39 +5,66 @@ import MemberAddresses
 import Terminal
 import TextForms
 import Wire
-import YAMLText
 
-/// Reads the setting `site`, whose texts are like `shop.example.com/git timeout=10m`.
+/// Reads the setting `site`; a flag is like `shop.example.com/git timeout=10m`.
 enum SiteRuleText {
     static let setting: String = "site"
+    static let kind = SettingKind<[SitePlace: SiteRule]>(
+        shape: shape,
+        valueName: "rule",
+        read: rules
+    )
 
-    private static let example: String = "\"example.com max-body=100MB\""
     private static let passwordFileBytes: Int = 1 << 20
+    private static let shape = SettingShape(
+        form: .list,
+        commas: .before(beginsRule),
+        example: "example.com max-body=100MB"
+    ) { path in
+        if path.isEmpty { return .init(separator: " ", canonical: SiteOptions.canonical) }
+        if path.count == 1 { return .init { $0.trimmed } }
+        let isHeader: Bool = [.header, .requestHeader].contains(SiteRuleKey(rawValue: path[1]))
+        return isHeader && path.count == 2 ? .init(separator: ":", isOptional: true) : nil
+    }
 
-    static func rules(_ texts: [String], _ configuration: Configuration) throws(SettingError)
-        -> [SitePlace: SiteRule]
+    /// Whether a text after a comma is another rule, and not the rest of a header's value.
+    @Sendable private static func beginsRule(_ text: String) -> Bool {
+        let words: [String] = text.parts(separatedBy: " ", atMost: 2)
+        guard words.count == 2, words[1].contains("="), let place = SitePlace(words[0]) else {
+            return false
+        }
+        let key: String = words[1].part(before: "=").trimmed
+        return place.host.contains(".") || SiteRuleKey(rawValue: key) != nil
+    }
+
+    @Sendable private static func rules(_ sites: SettingNode, _ configuration: Configuration)
+        throws(SettingError) -> [SitePlace: SiteRule]
     {
         var rules: [SitePlace: SiteRule] = [:]
-        var given: [(place: SitePlace, key: SiteRuleKey)] = []
-        var seen: Set<[String]> = []
+        var given: [(place: SitePlace, key: SiteRuleKey, origin: Origin)] = []
         var files: [String: PasswordFile] = [:]
-        for (index, text) in texts.enumerated() {
-            do throws(SettingError) {
-                let (place, name, value) = try parts(of: text)
-                let key: SiteRuleKey = try key(named: name)
-                given.append((place, key))
-                guard seen.insert([place.text, name]).inserted || key.isList else {
-                    throw SettingError("\(place.text) has \(name) twice", nextStep: "remove one")
+        for site in sites.children {
+            for entry in site.children {
+                do throws(SettingError) {
+                    let place: SitePlace = try SiteOptions.place(site.key)
+                    let key: SiteRuleKey = try key(named: entry.key.trimmed)
+                    given.append((place, key, entry.origin))
+                    guard entry.items.count < 2 || key.isList else {
+                        throw .twice("\(key.rawValue) of \(place.text)")
+                    }
+                    var rule: SiteRule = rules[place] ?? SiteRule()
+                    try entry.forEach { value throws(SettingError) in
+                        try set(key, to: value, in: &rule, &files, configuration)
+                    }
+                    for header in entry.children {
+                        try header.forEach { value throws(SettingError) in
+                            try SiteHeaderText.add(header.key.trimmed, value, as: key, to: &rule)
+                        }
+                    }
+                    rules[place] = rule
+                } catch {
+                    throw error.at(entry.origin)
                 }
-                try set(
-                    key,
-                    to: value,
-                    in: &rules[place, default: SiteRule()],
-                    &files,
-                    configuration
-                )
-            } catch {
-                throw error.about(item: index)
             }
         }
         var settings: PublicSettings = configuration.published
@@ -46,61 +73,23 @@ enum SiteRuleText {
         return rules
     }
 
-    /// The place and the key of a text; for a header, also its name.
-    static func subject(of text: String) -> String {
-        guard let (place, key, value) = try? parts(of: text) else { return text }
-        let isHeader: Bool = [.header, .requestHeader].contains(SiteRuleKey(rawValue: key))
-        return "\(place.text) \(key) " + (isHeader ? value.part(before: ":").lowercased() : "")
-    }
-
-    /// The value of a request's header may be a secret.
-    static func hidingSecret(in text: String) -> String {
-        guard let rule = try? parts(of: text), SiteRuleKey(rawValue: rule.key) == .requestHeader,
-            rule.value.parts(separatedBy: ":", atMost: 2).last?.trimmed.isEmpty == false
-        else { return text }
-        return text.part(before: ":") + ": (hidden)"
-    }
-
-    /// Judges the rules together; `given` tells which text has each key.
+    /// Judges the rules together.
     private static func check(
         _ settings: PublicSettings,
-        _ given: [(place: SitePlace, key: SiteRuleKey)]
+        _ given: [(place: SitePlace, key: SiteRuleKey, origin: Origin)]
     ) throws(SettingError) {
         let check = SiteRuleCheck(settings)
-        if let index = given.firstIndex(where: {
+        if let idle = given.first(where: {
             settings.rules[$0.place]?.isIntended != true && !check.serves($0.place)
         }) {
             throw SettingError(
-                "\(given[index].place.text.quoted) matches nothing that is published",
+                "\(idle.place.text.quoted) matches nothing that is published",
                 nextStep: "use a host and a path of --publish, or remove it"
-            ).about(item: index)
+            ).at(idle.origin)
         }
         guard let fault = check.fault else { return }
-        let index: Int? =
-            given.firstIndex { $0 == (fault.place, fault.key) }
-            ?? given.firstIndex { $0.key == fault.key }
-        throw SettingError(fault.problem, nextStep: fault.remedy).about(item: index ?? 0)
-    }
-
-    private static func parts(of text: String) throws(SettingError) -> (
-        SitePlace, key: String, value: String
-    ) {
-        let words: [String] = text.trimmed.parts(separatedBy: " ", atMost: 2)
-        guard words.count == 2,
-            case let pair = words[1].parts(separatedBy: "=", atMost: 2).map(\.trimmed),
-            pair.count == 2
-        else {
-            throw SettingError("\(text.quoted) is not valid", nextStep: "write it like \(example)")
-        }
-        guard let place = SitePlace(words[0]) else {
-            throw SettingError(
-                "\(words[0].quoted) is not a host with an optional plain path",
-                nextStep:
-                    "write it like example.com or example.com/api, "
-                    + "in ASCII and without http:// and port"
-            )
-        }
-        return (place, pair[0], pair[1])
+        let entry = given.first { ($0.place, $0.key) == (fault.place, fault.key) }
+        throw SettingError(fault.problem, nextStep: fault.remedy).at(entry?.origin)
     }
 
     private static func key(named name: String) throws(SettingError) -> SiteRuleKey {
@@ -124,27 +113,27 @@ enum SiteRuleText {
         guard !value.isEmpty else {
             throw SettingError("\(key.rawValue) is empty", nextStep: "give a value or leave it out")
         }
+        let node = SettingNode(value)
         switch key {
         case .maxBody where value == "0":
             throw SettingError("max-body is 0", nextStep: "for no limit, leave the key out")
         case .maxBody:
-            rule.maxBody = try SettingKind<Int>.size(1...Int.max).read([value], configuration)
+            rule.maxBody = try SettingKind<Int>.size(1...Int.max).read(node, configuration)
         case .timeout:
             let times: ClosedRange<Duration> = .milliseconds(100)...ProxySettings.longestTimeout
-            rule.timeout = try SettingKind<Duration>.time(times).read([value], configuration)
-        case .buffer: rule.buffers = try SettingKind<Bool>.on.read([value], configuration)
-        case .compress: rule.compresses = try SettingKind<Bool>.on.read([value], configuration)
-        case .intended: rule.isIntended = try SettingKind<Bool>.on.read([value], configuration)
+            rule.timeout = try SettingKind<Duration>.time(times).read(node, configuration)
+        case .buffer: rule.buffers = try SettingKind<Bool>.on.read(node, configuration)
+        case .compress: rule.compresses = try SettingKind<Bool>.on.read(node, configuration)
+        case .intended: rule.isIntended = try SettingKind<Bool>.on.read(node, configuration)
         case .allow:
             rule.allowed = (rule.allowed ?? []) + (try value.parts(separatedBy: ",").map(network))
-        case .header: try SiteHeaderText.add(value, to: &rule.headers)
-        case .requestHeader: try SiteHeaderText.add(value, toRequest: &rule.requestHeaders)
+        case .header, .requestHeader: try SiteHeaderText.add(value, nil, as: key, to: &rule)
         case .authHeaders:
             rule.loginHeaders = (rule.loginHeaders ?? []) + (try SiteHeaderText.names(in: value))
         case .authHost:
             rule.loginHost = .some(value == "off" ? nil : try SiteHeaderText.host(value))
         case .stripPrefix:
-            rule.stripsPrefix = try SettingKind<Bool>.on.read([value], configuration)
+            rule.stripsPrefix = try SettingKind<Bool>.on.read(node, configuration)
         case .auth: rule.login = .some(try loginServer(value))
         case .redirect, .respond:
             guard rule.answer == nil else {
@@ -202,16 +191,13 @@ enum SiteRuleText {
     static func network(_ text: String) throws(SettingError) -> NetworkPrefix {
         let single: String = text.trimmed + (text.contains(":") ? "/128" : "/32")
         guard let network = NetworkPrefix(cidr: text.trimmed) ?? NetworkPrefix(cidr: single) else {
-            throw SettingError(
-                "\(text.quoted) is not a network",
-                nextStep: "write it like 10.0.0.0/24"
-            )
+            throw .invalid(text, "a network", like: "10.0.0.0/24")
         }
         return network
     }
 
     static func passwords(at path: String) throws(SettingError) -> PasswordFile {
-        PasswordFile(try SiteOptions.text(at: path, limitBytes: passwordFileBytes, of: "file"))
+        PasswordFile(try SettingFile.text(path, limitBytes: passwordFileBytes).text)
     }
 
     /// Says why a line of the password file at `path` admits no user.
@@ -229,75 +215,5 @@ enum SiteRuleText {
             case .tooCostly(let line): (line, "bcrypt's cost is above 15", remedy)
             }
         return SettingError("\(path):\(line): \(problem)", nextStep: nextStep).sentence
-    }
-
-    // MARK: Variables and the file
-
-    /// Splits a variable at the commas before a site; a header's value may have others.
-    static func split(_ text: String) -> [String] {
-        text.parts(separatedBy: ",").reduce(into: []) { texts, part in
-            let isRule: Bool =
-                (try? parts(of: part)).map {
-                    $0.0.host.contains(".") || SiteRuleKey(rawValue: $0.key) != nil
-                } == true
-            if isRule || texts.isEmpty {
-                texts.append(part)
-            } else {
-                texts[texts.count - 1] += "," + part
-            }
-        }
-    }
-
-    /// The texts of the file's form, each with its line; `nil` for another shape.
-    static func texts(of sites: [(key: YAMLNode, value: YAMLNode)]) -> [(text: String, line: Int)]?
-    {
-        var texts: [(text: String, line: Int)] = []
-        for (site, rule) in sites {
-            guard let place = site.text, case .mapping(let pairs) = rule.content else { return nil }
-            for (key, value) in pairs {
-                guard let name = key.text, let values = values(of: value) else { return nil }
-                texts += values.map { ("\(place) \(name)=\($0.text)", max(key.line, $0.line)) }
-            }
-        }
-        return texts
-    }
-
-    private static func values(of node: YAMLNode) -> [(text: String, line: Int)]? {
-        let values: [(text: String?, line: Int)] =
-            switch node.content {
-            case .scalar: [(node.value, 0)]
-            case .sequence(let items):
-                items.flatMap { item -> [(text: String?, line: Int)] in
-                    guard case .mapping(let pairs) = item.content else {
-                        return [(item.value, item.line)]
-                    }
-                    return headers(pairs)
-                }
-            case .mapping(let pairs): headers(pairs)
-            }
-        guard !values.contains(where: { $0.text == nil }) else { return nil }
-        return values.isEmpty ? [("", 0)] : values.map { ($0.text ?? "", $0.line) }
-    }
-
-    private static func headers(_ pairs: [(key: YAMLNode, value: YAMLNode)])
-        -> [(text: String?, line: Int)]
-    {
-        pairs.indices.map { (header(at: $0, in: pairs), pairs[$0].key.line) }
-    }
-
-    /// In braces, YAML makes a name without a value of what follows a comma, and of `NAME:VALUE`.
-    ///
-    /// Such a name stays as it is written, so that it cannot pass for the removal of a header. The
-    /// rest of a cut value, such as `https://b.example`, must not pass for `NAME:VALUE` either.
-    private static func header(at index: Int, in pairs: [(key: YAMLNode, value: YAMLNode)])
-        -> String?
-    {
-        let (key, value) = pairs[index]
-        guard let name = key.text, let text = value.value else { return key.text }
-        let followsComma: Bool = index > 0 && pairs[index - 1].value.line == key.line
-        if value.isVoid, followsComma, !pairs[index - 1].value.isVoid {
-            return name.part(before: ":")
-        }
-        return value.isVoid && (followsComma || name.contains(":")) ? name : "\(name): \(text)"
     }
 }

@@ -37,9 +37,9 @@ extension CertificateFile {
     private static let limitBytes = 1 << 20
 
     static func read(path: String) throws(SettingError) -> CertificateFile {
-        let text: [UInt8] = try SecretFile.read(path, limitBytes: limitBytes) {
+        let text: [UInt8] = try SettingFile.read(path, limitBytes: limitBytes) {
             CertificateFile(path: path, text: $0).hasPrivateKey
-        }
+        }.bytes
         return CertificateFile(path: path, text: unindented(text))
     }
 }

@@ -54,9 +54,10 @@ struct AddressText: Equatable, Sendable {
         default:
             guard let literal = Self.literal(host) else {
                 let usual = standard.port == 0 ? Self.gossip.port : standard.port
-                throw SettingError(
-                    "\(text.quoted) is not an IP address with a port",
-                    nextStep: "write it like 127.0.0.1:\(usual) or [::1]:\(usual)"
+                throw .invalid(
+                    text,
+                    "an IP address with a port",
+                    like: "127.0.0.1:\(usual) or [::1]:\(usual)"
                 )
             }
             address = literal
@@ -151,6 +152,12 @@ enum HTTPAddress: Equatable, Sendable {
 }
 
 extension HTTPAddress {
+    static func reader(standard: AddressText)
+        -> @Sendable (String, PassedSockets) throws(SettingError) -> HTTPAddress
+    {
+        { text, all throws(SettingError) in try Self(text, sockets: all, standard: standard) }
+    }
+
     /// The address as the API server takes it.
     var listen: GatewaySettings.Listen {
         switch self {
@@ -207,13 +214,7 @@ enum JoinText {
     /// Room for the longest host name (RFC 1035 §2.3.4), a node's name, brackets and a port.
     static let limitBytes = 512
 
-    /// Splits lists with commas, and refuses what cannot be an address.
-    static func addresses(_ texts: [String]) throws(SettingError) -> [String] {
-        let parts = texts.flatMap { $0.parts(separatedBy: ",") }
-        return try parts.map { part throws(SettingError) in try address(part.trimmed) }
-    }
-
-    private static func address(_ text: String) throws(SettingError) -> String {
+    static func address(_ text: String) throws(SettingError) -> String {
         guard !text.isEmpty else { throw .empty }
         guard text.utf8.count <= limitBytes else { throw .tooLong(text, limit: limitBytes) }
         guard !text.contains("://") else { throw .notAnAddress(url: text, like: .gossip) }
@@ -226,17 +227,14 @@ enum JoinText {
         guard isPrintable, slash != text.startIndex, !host.isEmpty, !host.hasPrefix("[]"),
             !AddressText.isPort(host)
         else {
-            throw SettingError(
-                "\(text.quoted) is not a node to join",
-                nextStep: "write it like host, host:7946 or [::1]:7946"
-            )
+            throw .invalid(text, "a node to join", like: "host, host:7946 or [::1]:7946")
         }
         if let port, try AddressText.port(port) == 0 { throw .notAPort(port) }
         return text
     }
 }
 
-/// Reads settings that are plain text, or lists of it.
+/// Reads settings that are plain text.
 enum PlainText {
     /// Refuses what is empty, too long, or has control characters.
     static func line(_ text: String, limitBytes: Int) throws(SettingError) -> String {
@@ -247,21 +245,11 @@ enum PlainText {
         }
         return text
     }
-
-    /// Splits lists with commas, and removes the white space around the items.
-    static func items(_ texts: [String]) throws(SettingError) -> [String] {
-        let items = texts.flatMap { text in
-            text.parts(separatedBy: ",").map(\.trimmed)
-        }
-        guard !items.contains("") else { throw .empty }
-        return items
-    }
 }
 
 extension Permission {
-    /// Reads lists of permissions with commas.
     static func read(_ texts: [String]) throws(SettingError) -> Set<Permission> {
-        let permissions = try PlainText.items(texts).map { name throws(SettingError) in
+        let permissions = try texts.map { name throws(SettingError) in
             guard let permission = Permission(rawValue: name.lowercased()) else {
                 throw SettingError.notAChoice(name, of: Permission.self)
             }
@@ -276,26 +264,15 @@ enum TagMetadata {
     /// memberlist's `MetaMaxSize` (protocol §16).
     static let limitBytes = 512
 
-    /// Converts `KEY=VALUE` pairs; empty if there are none.
-    static func metadata(_ pairs: [String]) throws(SettingError) -> [UInt8] {
-        guard !pairs.isEmpty else { return [] }
+    static func metadata(_ node: SettingNode) throws(SettingError) -> [UInt8] {
         var tags: [String: String] = [:]
-        for pair in pairs {
-            let parts = pair.parts(separatedBy: "=", atMost: 2)
-            guard parts.count == 2, !parts[0].isEmpty else {
-                throw SettingError("\(pair.quoted) is not a tag", nextStep: "write KEY=VALUE")
+        for tag in node.children where !tag.isEmpty {
+            let name: String = "the tag \(tag.key.quoted)"
+            guard !ReservedTag.contains(tag.key) else {
+                throw SettingError("\(name) is pingd's own", nextStep: "choose another")
             }
-            let key = parts[0]
-            let value = parts[1]
-            guard !ReservedTag.contains(key) else {
-                throw SettingError(
-                    "the tag \(key.quoted) is pingd's own",
-                    nextStep: "choose another"
-                )
-            }
-            guard tags.updateValue(value, forKey: key) == nil else {
-                throw SettingError("the tag \(key.quoted) is given twice", nextStep: "remove one")
-            }
+            guard tag.items.count == 1 else { throw .twice(name) }
+            tags[tag.key] = tag.text
         }
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]

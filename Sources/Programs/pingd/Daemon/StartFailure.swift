@@ -46,7 +46,8 @@ extension Configuration {
 
 extension StartFailure {
     /// A wrong flag is wrong usage, unless the file or socket that it names is wrong.
-    init(_ error: SettingError, at origin: Origin) {
+    init(_ error: SettingError, at setting: Origin) {
+        let origin: Origin = error.origin ?? setting
         let isUsage = if case .flag = origin { !error.isOfTarget } else { false }
         // A URL's password is hidden, since `status` shows the reason of a failed reload.
         var sentence: String = error.sentence

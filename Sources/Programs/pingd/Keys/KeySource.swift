@@ -83,7 +83,7 @@ extension Configuration {
     var keys: [[UInt8]] { keyring.isEmpty ? givenKey.map { [$0] } ?? [] : keyring }
 
     /// The file where changed keys are kept; `nil` without `--keyring` and a data directory.
-    var keyringPath: String? { given["keyring"]?.texts.last ?? defaultKeyring }
+    var keyringPath: String? { given["keyring"]?.text ?? defaultKeyring }
     var hasDefaultKeyring: Bool { keyringPath == defaultKeyring }
 
     var hasKeyringInDataDirectory: Bool {

@@ -18,7 +18,7 @@ enum KeyringFile {
 
     /// Reads at least one key.
     static func read(path: String) throws(SettingError) -> [[UInt8]] {
-        let bytes: [UInt8] = try SecretFile.read(path, limitBytes: KeyringText.limitBytes)
+        let bytes: [UInt8] = try SettingFile.read(path, limitBytes: KeyringText.limitBytes).bytes
         do {
             return try KeyringText.keys(bytes, in: path)
         } catch {
