@@ -1,5 +1,6 @@
 # Settings of pingd. Each key has the name of a flag; pingd(1) and "pingd --help" describe them.
-# To check this file: pingd --config /etc/pingd/pingd.yaml --check-config
+# The service also reads the files in /etc/pingd/conf.d that end in .yaml, such as one for each site.
+# To check all: pingd --config /etc/pingd/pingd.yaml --config /etc/pingd/conf.d --check-config
 # To apply changes: systemctl reload pingd. The log lists the settings that need a restart.
 
 # The name must be unique in the cluster. The default is the name of this machine.

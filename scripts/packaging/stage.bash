@@ -60,6 +60,7 @@ stage_units() {
     mkdir -p "$1"
     for unit in pingd.service pingd-retry.service pingd.socket; do
         sed -e "s,/usr/bin,$2/bin,g" -e "s,/etc/pingd/pingd.yaml,$3,g" \
+            -e "s,/etc/pingd/conf.d,${3%/*}/conf.d,g" \
             "scripts/packaging/$unit" > "$1/$unit"
         chmod 644 "$1/$unit"
     done

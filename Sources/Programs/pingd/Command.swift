@@ -22,7 +22,7 @@ enum Invocation {
                 self = .reload(process: process)
                 return
             }
-            let source = ConfigurationSource(flags: command.texts, file: command.source.config)
+            let source = ConfigurationSource(flags: command.texts, files: command.source.config)
             self = command.source.checkConfig ? .check(source) : .run(source)
         } catch {
             guard PingdCommand.exitCode(for: error) != .success else {
@@ -57,15 +57,15 @@ struct PingdCommand: ParsableCommand {
             pingd -h shows only the settings that most nodes need.
 
             Every flag is also an environment variable (PINGD_HTTP_HOST for --http-host; lists are \
-            separated by commas) and a key of the same name in the YAML file of --config. Flags \
-            override variables, variables override the file. An empty variable is ignored, unless \
+            separated by commas) and a key of the same name in the YAML files of --config. Flags \
+            override variables, variables override files. An empty variable is ignored, unless \
             it lists what is permitted. JOIN_ADDR is the same as PINGD_JOIN. Times are written \
             like 500ms, 1h30m or 3d, and sizes like 65536 or 64MiB.
 
             pingd logs to standard error, and prints the messages of the demo (--ping) to \
             standard output. SIGTERM or SIGINT finishes open requests and stops; a second stops at \
-            once. SIGHUP reloads the file: log level, keys, tags, services, and the HTTP API's \
-            certificates, tokens, permissions, host names and limits. If anything in it is wrong, \
+            once. SIGHUP reloads the files: log level, keys, tags, services, and the HTTP API's \
+            certificates, tokens, permissions, host names and limits. If any setting is wrong, \
             nothing changes. Open requests that the new settings refuse end. SIGUSR1 opens the \
             access log again. SIGUSR2, SIGQUIT and the like are ignored.
 
@@ -119,11 +119,11 @@ struct PingdCommand: ParsableCommand {
 struct ConfigurationFlags: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "YAML file with settings; also PINGD_CONFIG.",
-            valueName: "file"
+            "YAML file with settings, or a folder of such files; repeatable. Also PINGD_CONFIG.",
+            valueName: "path"
         )
     )
-    var config: String?
+    var config: [String] = []
 
     @Flag(
         help: """

@@ -180,7 +180,7 @@ import Testing
                 file: String? = nil
             ) throws -> Configuration {
                 let flags = needed[name, default: [:]].merging(flags) { $1 }
-                return try ConfigurationSource(flags: flags, file: file)
+                return try ConfigurationSource(flags: flags, files: file.map { [$0] } ?? [])
                     .configuration(environment: environment, hostName: "machine")
             }
             let flag = try read([name: [text]])

@@ -86,8 +86,8 @@ import Testing
             ["--http-threads", "two"],
             "--http-threads: \"two\" is not valid; use a number from 1 to 64"
         ),
-        (["--meta", "=x"], "--meta: \"=x\" is not a tag; write KEY=VALUE"),
-        (["--meta", "x"], "--meta: \"x\" is not a tag; write KEY=VALUE"),
+        (["--meta", "=x"], "--meta: \"=x\" is not valid; write it like zone=1a"),
+        (["--meta", "x"], "--meta: \"x\" is not valid; write it like zone=1a"),
         (["--meta", "a=1", "--meta", "a=2"], "--meta: the tag \"a\" is given twice; remove one"),
         (["--meta", "pingd=1"], "--meta: the tag \"pingd\" is pingd's own; choose another"),
         (
@@ -120,7 +120,7 @@ import Testing
         ),
         (["JOIN_ADDR": "a:b"], "JOIN_ADDR: \"b\" is not a port; use 0 to 65535"),
         (["PINGD_JOIN": "a,"], "PINGD_JOIN: is empty; give a value or leave it out"),
-        (["PINGD_META": "a"], "PINGD_META: \"a\" is not a tag; write KEY=VALUE"),
+        (["PINGD_META": "a"], "PINGD_META: \"a\" is not valid; write it like zone=1a"),
         (
             ["PINGD_JOIN_ONCE": "1"],
             "PINGD_JOIN_ONCE: there is no node to join; give an address with --join"
@@ -164,7 +164,8 @@ import Testing
         ("name: {a: b}", "FILE:1: name must be one value"),
         ("join: {a: b}", "FILE:1: join must be one value or a list of values"),
         ("join: [[a]]", "FILE:1: join must be one value or a list of values"),
-        ("meta: {a: [b]}", "FILE:1: meta must be keys with a value each"),
+        ("meta: {a: [b, c]}", "FILE:1: meta: the tag \"a\" is given twice"),
+        ("meta: {a: {b: c}}", "FILE:1: meta must be lines like \"zone: 1a\""),
         ("- a", "FILE:1: the file has no settings; write lines like \"name: node1\""),
         ("just words", "FILE:1: the file has no settings; write lines like \"name: node1\""),
         (
@@ -226,13 +227,9 @@ import Testing
         #expect(
             try Settings.refusal(["--config", "/proc/self/exe"])?.exitStatus == .configuration
         )
-        #expect(
-            try Settings.refusal(["--config", "/tmp"])?.sentence
-                == "cannot read /tmp: is a directory; name another file (--config)"
-        )
     }
 
-    @Test(arguments: ["--config", "--data-dir", "--name"])
+    @Test(arguments: ["--data-dir", "--name"])
     func `a second value of a flag is refused, since it would drop the first`(flag: String) throws {
         let outcome = try TestProgram("pingd").run([flag, "a", flag + "=b", "--check-config"])
         #expect(outcome.status == 64 && outcome.errors.contains("\(flag) is given twice"))

@@ -25,7 +25,9 @@ enum Settings {
         _ flags: [String],
         file: String?
     ) throws -> ConfigurationSource {
-        if let texts = texts(flags) { return ConfigurationSource(flags: texts, file: file) }
+        if let texts = texts(flags) {
+            return ConfigurationSource(flags: texts, files: file.map { [$0] } ?? [])
+        }
         let arguments = flags + (file.map { ["--config", $0] } ?? [])
         guard case .run(let source) = try Invocation(arguments) else { throw NotARun() }
         return source

@@ -25,7 +25,11 @@ import Testing
         let start = try #require(lines.first { $0.hasPrefix("ExecStart=") })
         var words = start.split(separator: " ").map(String.init)
         #expect(words.removeFirst() == "ExecStart=/usr/bin/pingd")
-        words = words.map { $0 == "/etc/pingd/pingd.yaml" ? Self.settings : $0 }
+        let paths = [
+            "/etc/pingd/pingd.yaml": Self.settings,
+            "/etc/pingd/conf.d": try Temporary.folder().path,
+        ]
+        words = words.map { paths[$0] ?? $0 }
         #expect(words.contains(Self.settings))
         let outcome = try Self.check(words)
         #expect(outcome.status == 0, "\(outcome.errors)")

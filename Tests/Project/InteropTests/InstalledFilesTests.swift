@@ -110,7 +110,9 @@ extension RealPrograms {
                 #expect(files.contains(file), "there is no \(file)")
             }
             let unit = try folder.text(of: "prefix/lib/systemd/system/pingd.service")
-            let start = "ExecStart=\(prefix)/bin/pingd --config \(prefix)/etc/pingd/pingd.yaml\n"
+            let start =
+                "ExecStart=\(prefix)/bin/pingd --config \(prefix)/etc/pingd/pingd.yaml"
+                + " --config \(prefix)/etc/pingd/conf.d\n"
             #expect(unit.contains(start))
             let version = try TestProgram(installed: "\(prefix)/bin/pingd").run(["--version"])
             #expect(version.status == 0)

@@ -24,17 +24,10 @@ extension Configuration {
         }
         try checkReloadOfTLS(from: former)
         try checkReloadOfPublic(from: former)
-        if let file = given.emptyFile, !gateway.allowed.isSubset(of: former.gateway.allowed) {
-            throw .configuration(
-                "\(file) has become empty",
-                nextStep: "to permit everything, write http-allow: [read, send, operate]"
-            )
-        }
-        if let file = given.emptyFile, services.rules.isEmpty, !former.services.rules.isEmpty {
-            throw .configuration(
-                "\(file) has become empty",
-                nextStep: "to open a service to all members, write service-allow: NAME=*"
-            )
+        if let file = files.empty.subtracting(former.files.empty).min(),
+            let step = opening(of: former)
+        {
+            throw .configuration("\(file) has become empty", nextStep: step)
         }
         if let key = givenKey, key != former.givenKey, !keyring.isEmpty, !keyring.contains(key) {
             throw refusalOfNewKey
@@ -43,6 +36,18 @@ extension Configuration {
         if let path = newKeyring, keys != former.keys {
             throw .configuration("the keyring \(path) no longer exists", nextStep: "restore it")
         }
+    }
+
+    /// How to say on purpose what these settings open; `nil` if they open nothing.
+    private func opening(of former: Configuration) -> String? {
+        if !gateway.allowed.isSubset(of: former.gateway.allowed) {
+            return "to permit everything, write http-allow: [read, send, operate]"
+        }
+        if !Set(former.services.rules.keys).isSubset(of: services.rules.keys) {
+            return "to open a service to all members, write service-allow: NAME=*"
+        }
+        let isSplit: Bool = files.paths.count > 1
+        return isSplit && guards.lack(any: former.guards) ? "to drop its guards, delete it" : nil
     }
 
     /// The changed settings that a reload applies, without those of the `refused` steps.

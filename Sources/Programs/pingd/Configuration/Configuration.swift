@@ -39,8 +39,9 @@ struct Configuration: Sendable {
     /// The key of `--key`.
     var key: [UInt8]?
     var guards = SiteGuards()
-    /// The file of settings, which may ask for guards that a refused reload has not applied.
-    var fileOfSites: String?
+    /// The files and folders of `--config`, and what they had at the latest good reading.
+    var sources: [String] = []
+    var files = ConfigurationFiles()
     /// The keys in the keyring file, the primary first; empty if there is no such file yet.
     var keyring: [[UInt8]] = []
     /// The keyring in the data directory of the running process.

@@ -62,8 +62,7 @@ final class ConfigurationCheck: Sendable {
         warnings.forEach(StandardError.say)
         let isInUnit: Bool = ListenerStore.capacity(in: environment) > 0
         let report: String = try configuration.report(isInUnit: isInUnit)
-        let count: Int =
-            warnings.count + (try await checkUnit(configuration, source.path(in: environment)))
+        let count: Int = warnings.count + (try await checkUnit(configuration))
         let result: String =
             count == 0
             ? "Nothing is wrong."
@@ -72,18 +71,24 @@ final class ConfigurationCheck: Sendable {
     }
 
     /// Root may do more than the unit's user; returns the number of warnings.
-    private func checkUnit(_ configuration: Configuration, _ path: String?)
-        async throws(StartFailure) -> Int
-    {
-        guard geteuid() == 0, let path, let unit = await ServiceUnit.installed() else { return 0 }
-        let isOwnFile: Bool = unit.starts(withFile: path)
-        let read: [String] = files.withLock(\.read).filter { isOwnFile || $0 != path }
+    private func checkUnit(_ configuration: Configuration) async throws(StartFailure) -> Int {
+        let given: [String] = configuration.files.paths
+        guard geteuid() == 0, !given.isEmpty, let unit = await ServiceUnit.installed() else {
+            return 0
+        }
+        let own = Set<String>(unit.files.compactMap(InputFile.resolved))
+        let drafts: [String] = given.filter { InputFile.resolved($0).map(own.contains) != true }
+        let read: [String] = files.withLock(\.read).filter { !drafts.contains($0) }
+        let skipped: String? = own.subtracting(given.compactMap(InputFile.resolved)).min()
         let obstacles: [String] = unit.obstacles(to: configuration, reading: read)
         let folders: [String] = configuration.services.definitions.compactMap(\.folder)
-        let warnings: [String] = obstacles + unit.obstacles(toServing: folders)
+        var warnings: [String] = obstacles + unit.obstacles(toServing: folders)
+        if let skipped, drafts.isEmpty {
+            warnings.append("pingd.service also reads \(skipped); add its folder with --config")
+        }
         warnings.forEach(StandardError.say)
-        guard isOwnFile, !obstacles.isEmpty else { return warnings.count }
-        throw .configuration(quoting: "pingd.service would not start with \(path)")
+        guard drafts.isEmpty, !obstacles.isEmpty else { return warnings.count }
+        throw .configuration(quoting: "pingd.service would not start with \(given[0])")
     }
 
     private func note(_ path: String?) {

@@ -5,7 +5,61 @@ import Terminal
 import TextForms
 import YAMLText
 
-/// The YAML file with settings: what it sets, and on which lines.
+/// The files of `--config`, and what they set together.
+struct ConfigurationFiles: Sendable {
+    /// Every file that was read, in its order.
+    private(set) var paths: [String] = []
+    /// Those that set nothing.
+    private(set) var empty: Set<String> = []
+    private(set) var entries: [String: SettingNode] = [:]
+
+    init() {}
+
+    /// Merges the maps of all files, and refuses two values for one key.
+    init(_ given: [String]) throws(StartFailure) {
+        paths = try Self.files(in: given)
+        for path in paths {
+            let file = try ConfigurationFile(path: path)
+            if file.entries.isEmpty { empty.insert(path) }
+            for (name, node) in file.entries.sorted(by: { $0.key < $1.key }) {
+                try entries[name, default: node].merge(node) {
+                    keys,
+                    first,
+                    other throws(StartFailure) in
+                    let subject: String = keys.isEmpty ? "it" : keys.joined(separator: " ").quoted
+                    let problem: String = "\(subject) has another value at \(first.place)"
+                    throw StartFailure(SettingError(problem, nextStep: "keep one"), at: other)
+                }
+            }
+        }
+    }
+
+    /// Replaces each folder by its YAML files, in the order of their names.
+    static func files(in given: [String]) throws(StartFailure) -> [String] {
+        var files: [String] = []
+        do throws(SettingError) {
+            for path in given {
+                guard path.isWhole else { throw .notUTF8 }
+                let isFolder: Bool = SettingFile.isDirectory(path)
+                for file in isFolder ? try SettingFile.entries(of: path) : [path] {
+                    let isYAML: Bool = [".yaml", ".yml"].contains {
+                        file.lowercased().hasSuffix($0)
+                    }
+                    if isYAML || !isFolder { files.append(file) }
+                    // The guards in a file with nginx's ending would be missing without a word.
+                    guard isFolder, file.hasSuffix(".conf") else { continue }
+                    let problem: String = "\(file) would be skipped"
+                    throw SettingError(problem, nextStep: "let it end in .yaml", ofTarget: true)
+                }
+            }
+        } catch {
+            throw StartFailure(error, at: .flag("config"))
+        }
+        return files
+    }
+}
+
+/// One YAML file with settings: what it sets, and on which lines.
 ///
 /// Its keys are the names of the flags. A key without a value sets nothing.
 struct ConfigurationFile {

@@ -13,13 +13,14 @@ extension Configuration {
     /// Throws what would end a start on this machine.
     func report(isInUnit: Bool) throws(StartFailure) -> String {
         let remarks = try StartCheck.run(self, isInUnit: isInUnit).map { "# " + $0 }
+        let read: [String] = files.paths.count > 1 ? files.paths.map { "# It reads \($0)." } : []
         let lines = Setting.all.map { setting in
             let value = given[setting.name].map { text(of: setting, $0) }
             let line = "\(setting.name): " + (value ?? setting.text(self))
             let entry = line.hasSuffix(" ") ? String(line.dropLast()) : line
             return entry.leftAligned(width: 39) + " # " + remark(on: setting)
         }
-        return (["# pingd would run with these settings:"] + remarks + lines)
+        return (["# pingd would run with these settings:"] + read + remarks + lines)
             .joined(separator: "\n")
     }
 

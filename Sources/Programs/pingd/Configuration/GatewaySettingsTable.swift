@@ -25,7 +25,7 @@ enum HTTPSettings: SettingGroup {
                     + "that begin with # are comments. Beyond loopback, the API requires this "
                     + "or --http-tls-client-ca."
             ),
-        Setting("http-user", \.gateway.users, UserGrants.kind).reloadable
+        Setting("http-user", \.gateway.users, UserGrantText.kind).reloadable
             .help(
                 "What a user of this machine may do without a token, like www-data=read,send or "
                     + "ci=deploy=shop; repeatable. Root and pingd's own user may do everything. "

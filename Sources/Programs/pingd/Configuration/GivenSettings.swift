@@ -3,7 +3,7 @@
 import Terminal
 import TextForms
 
-/// The settings that were given: flags beat variables, and variables beat the file.
+/// The settings that were given: flags beat variables, and variables beat the files.
 struct GivenSettings: Sendable {
     /// Another name of `PINGD_JOIN`, from the original example of this protocol.
     static let seedVariable = "JOIN_ADDR"
@@ -18,8 +18,6 @@ struct GivenSettings: Sendable {
     }
 
     private var entries: [String: SettingNode] = [:]
-    /// The configuration file, if it sets nothing.
-    private(set) var emptyFile: String?
     private(set) var mistypedVariables: [MistypedVariable] = []
 
     init() {}
@@ -28,11 +26,10 @@ struct GivenSettings: Sendable {
     ///
     /// An empty list of what is permitted is kept, so that it is refused: without the setting,
     /// everything is permitted.
-    init(flags: [String: [String]], environment: [String: String], file: ConfigurationFile?)
+    init(flags: [String: [String]], environment: [String: String], files: ConfigurationFiles)
         throws(StartFailure)
     {
         mistypedVariables = Self.mistyped(environment)
-        emptyFile = file.flatMap { $0.entries.isEmpty ? $0.path : nil }
         for setting in Setting.all {
             let name: String = setting.name
             var all: [SettingNode] = [
@@ -43,7 +40,7 @@ struct GivenSettings: Sendable {
                 else { continue }
                 all.append(try setting.shape.node(of: [text], at: .variable(variable)))
             }
-            all = (all + [file?.entries[name]].compactMap(\.self)).filter { !$0.isEmpty }
+            all = (all + [files.entries[name]].compactMap(\.self)).filter { !$0.isEmpty }
             entries[name] = name == "join" ? try JoinList.node(of: all) : all.first
             for weaker in all.dropFirst() where setting.isMerged {
                 try entries[name]?.merge(weaker)
@@ -94,6 +91,11 @@ enum Origin: Equatable, Sendable {
 }
 
 extension Origin: CustomStringConvertible {
+    /// The same as `description`, without the setting's name behind a line.
+    var place: String {
+        if case .line(let line, let file, _) = self { "\(file):\(line)" } else { description }
+    }
+
     /// What an operator searches for: `--ping`, `PINGD_PING`, `/etc/pingd.yaml:4: ping`.
     var description: String {
         switch self {
@@ -105,20 +107,22 @@ extension Origin: CustomStringConvertible {
     }
 }
 
-/// The flags, with which the configuration can be read again after its file has changed.
+/// The flags, with which the configuration can be read again after its files have changed.
 struct ConfigurationSource: Sendable {
     static let fileVariable = "PINGD_CONFIG"
 
     /// The texts of each flag, by the setting's name.
     var flags: [String: [String]]
     /// `--config`.
-    var file: String?
+    var files: [String] = []
 
-    func path(in environment: [String: String]) -> String? {
-        file ?? environment[Self.fileVariable].flatMap { $0.isEmpty ? nil : $0 }
+    /// The files and folders with settings.
+    func paths(in environment: [String: String]) -> [String] {
+        guard files.isEmpty else { return files }
+        return environment[Self.fileVariable, default: ""].split(separator: ",").map(\.trimmed)
     }
 
-    /// Reads the file, and checks every setting.
+    /// Reads the files, and checks every setting.
     ///
     /// - `hostName`: the node's name if none was given.
     /// - `running`: the settings of the start, at a reload. Without them the journal is not open
@@ -129,10 +133,8 @@ struct ConfigurationSource: Sendable {
         sockets: PassedSockets = PassedSockets(),
         running: Configuration? = nil
     ) throws(StartFailure) -> Configuration {
-        let path: String? = path(in: environment)
-        if let path, !path.isWhole { throw StartFailure(.notUTF8, at: .flag("config")) }
-        let file = try path.map { path throws(StartFailure) in try ConfigurationFile(path: path) }
-        let given = try GivenSettings(flags: flags, environment: environment, file: file)
+        let files = try ConfigurationFiles(paths(in: environment))
+        let given = try GivenSettings(flags: flags, environment: environment, files: files)
         let name: String? = running == nil ? DefaultName.at(host: hostName, given) : hostName
         var configuration = try Configuration(
             given,
@@ -142,7 +144,8 @@ struct ConfigurationSource: Sendable {
         )
         configuration.userKey = UserKey(environment)
         configuration.guards = SiteGuards(given[SiteRuleText.setting])
-        configuration.fileOfSites = path
+        configuration.files = files
+        configuration.sources = paths(in: environment)
         return configuration
     }
 }

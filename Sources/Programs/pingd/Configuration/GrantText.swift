@@ -65,7 +65,7 @@ extension Grant {
 }
 
 /// Reads `--http-user`.
-enum UserGrants {
+enum UserGrantText {
     /// A variable is like `shop=read,send,ci=deploy=shop`.
     static let kind: SettingKind<[UInt32: Grant]> = .map(
         "user=permissions",

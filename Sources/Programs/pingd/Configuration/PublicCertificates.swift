@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FoundationEssentials
 import Glibc
 import TLS
-import Terminal
 
 /// Finds the certificates and keys that `--public-cert` names.
 enum PublicCertificates {
@@ -45,8 +43,6 @@ enum PublicCertificates {
     private static let strayStems: Set<String> = [
         "dh", "dhparam", "dhparams", "ssl-dhparams", "ca", "ca-key", "lost+found",
     ]
-    /// Most entries of a directory.
-    private static let limit: Int = 10_000
 
     /// In a directory of several, one site's broken files do not take the other sites down.
     static func read(_ paths: [String]) throws(SettingError) -> [Entry] {
@@ -56,8 +52,10 @@ enum PublicCertificates {
                 found.append(Entry(path: path, files: try files(pair)))
                 continue
             }
-            let inside: [Entry] = try entries(of: path)
-                .filter { isDirectory($0) || $0.hasSuffix(".pem") || $0.hasSuffix(".crt") }
+            let inside: [Entry] = try SettingFile.entries(of: path)
+                .filter {
+                    SettingFile.isDirectory($0) || $0.hasSuffix(".pem") || $0.hasSuffix(".crt")
+                }
                 .compactMap(entry(at:))
             let entries = inside.isEmpty ? [entry(at: path)].compactMap(\.self) : inside
             found += entries
@@ -116,13 +114,13 @@ enum PublicCertificates {
 
     /// `nil` for a directory without a pair of its own.
     private static func pair(at path: String) throws(SettingError) -> Pair? {
-        guard isDirectory(path) else {
+        guard SettingFile.isDirectory(path) else {
             let key: String =
                 path.hasSuffix("fullchain.pem")
                 ? path.dropLast("fullchain.pem".count) + "privkey.pem" : path.dropLast(4) + ".key"
             return (path, access(key, F_OK) == 0 ? key : nil)
         }
-        let entries: [String] = try entries(of: path)
+        let entries: [String] = try SettingFile.entries(of: path)
         return pairs.first { entries.contains("\(path)/\($0.certificate)") }
             .map { ("\(path)/\($0.certificate)", "\(path)/\($0.key)") }
     }
@@ -133,7 +131,7 @@ enum PublicCertificates {
     private static func pairOfClient(in path: String) throws(SettingError) -> Pair? {
         let folder: String = name(of: path)
         let site: String = "\(path)/\(folder.hasSuffix("_ecc") ? folder.dropLast(4) : folder[...])"
-        let entries: [String] = try entries(of: path)
+        let entries: [String] = try SettingFile.entries(of: path)
         guard entries.contains(site + ".key") else { return nil }
         return [path + "/fullchain.cer", site + ".crt"].first(where: entries.contains)
             .map { ($0, site + ".key") }
@@ -141,11 +139,13 @@ enum PublicCertificates {
 
     /// Looks two levels deep, as for Caddy's directory of issuers.
     private static func unknownLayout(at path: String) -> Entry? {
-        let inside: [String] = (try? entries(of: path)) ?? []
+        let inside: [String] = (try? SettingFile.entries(of: path)) ?? []
         let isKey: (String) -> Bool = {
             $0.hasSuffix(".key") || $0.hasSuffix(".pem") && name(of: $0).contains("key")
         }
-        let deeper = inside.lazy.filter(isDirectory).flatMap { (try? entries(of: $0)) ?? [] }
+        let deeper = inside.lazy.filter(SettingFile.isDirectory).flatMap {
+            (try? SettingFile.entries(of: $0)) ?? []
+        }
         guard let key = inside.first(where: isKey) ?? deeper.first(where: isKey) else { return nil }
         let problem: String =
             "no certificate was found for the key \(key); add the certificate's file, or its "
@@ -155,25 +155,5 @@ enum PublicCertificates {
 
     private static func name(of path: String) -> String {
         path.split(separator: "/").last.map(String.init) ?? path
-    }
-
-    /// The sorted paths in a directory, without hidden ones.
-    private static func entries(of path: String) throws(SettingError) -> [String] {
-        guard access(path, R_OK | X_OK) == 0,
-            let names = try? FileManager.default.contentsOfDirectory(atPath: path)
-        else { throw SettingError(.unreadable(path, errno: errno), ofTarget: true) }
-        guard names.count <= limit else {
-            throw SettingError(
-                "\(path) has more than \(limit) entries",
-                nextStep: "use another directory",
-                ofTarget: true
-            )
-        }
-        return names.filter { !$0.hasPrefix(".") }.sorted().map { "\(path)/\($0)" }
-    }
-
-    static func isDirectory(_ path: String) -> Bool {
-        var status = stat()
-        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
     }
 }

@@ -138,7 +138,7 @@ enum PublicSettingGroup: SettingGroup {
     }
 
     private static func directory(_ text: String) throws(SettingError) -> String {
-        guard PublicCertificates.isDirectory(text) else {
+        guard SettingFile.isDirectory(text) else {
             throw SettingError(
                 "\(text.quoted) is not a directory",
                 nextStep: "create it, or use another path",

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationEssentials
 import GatewayAPI
 import GatewayRequests
 import Glibc
@@ -85,6 +86,9 @@ enum TokenFile {
 
 /// Reads the files that settings name, and rejects a secret that every user can read.
 enum SettingFile {
+    /// Most entries of a directory.
+    private static let entryLimit: Int = 10_000
+
     /// - `hasSecret`: whether the content is one that must be private.
     static func read(_ path: String, limitBytes: Int, hasSecret: ([UInt8]) -> Bool = { _ in true })
         throws(SettingError) -> (bytes: [UInt8], access: FileAccess)
@@ -126,5 +130,25 @@ enum SettingFile {
             nextStep: (alternative.map { $0 + ", or " } ?? "") + step + ShellWord.quoted(path),
             ofTarget: true
         )
+    }
+
+    /// The sorted paths in a directory, without hidden ones.
+    static func entries(of path: String) throws(SettingError) -> [String] {
+        guard access(path, R_OK | X_OK) == 0,
+            let names = try? FileManager.default.contentsOfDirectory(atPath: path)
+        else { throw SettingError(.unreadable(path, errno: errno), ofTarget: true) }
+        guard names.count <= entryLimit else {
+            throw SettingError(
+                "\(path) has more than \(entryLimit) entries",
+                nextStep: "use another directory",
+                ofTarget: true
+            )
+        }
+        return names.filter { !$0.hasPrefix(".") }.sorted().map { "\(path)/\($0)" }
+    }
+
+    static func isDirectory(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
     }
 }

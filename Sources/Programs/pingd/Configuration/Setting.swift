@@ -33,7 +33,7 @@ struct Setting: Sendable {
     private(set) var reloadStep: ReloadStep?
     /// Whether `--check-config` attributes the default to the profile.
     private(set) var isOfProfile = false
-    /// Whether a flag or a variable replaces only the keys that it has, and keeps the file's others.
+    /// Whether a flag or a variable replaces only its own keys, and keeps those of the files.
     ///
     /// Maps of guards have it, so that a flag for one place does not open the others.
     private(set) var isMerged = false

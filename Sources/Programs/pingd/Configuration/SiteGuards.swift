@@ -15,11 +15,13 @@ struct SiteGuards: Sendable {
 
     init(_ sites: SettingNode? = nil) { add(sites) }
 
-    init(inFileAt path: String?) {
-        let limit: Int = ConfigurationFile.limitBytes
-        guard let path, let text = try? SettingFile.text(path, limitBytes: limit).text else {
-            return
+    init(in sources: [String]) {
+        for path in (try? ConfigurationFiles.files(in: sources)) ?? [] {
+            add((try? SettingFile.text(path, limitBytes: ConfigurationFile.limitBytes).text) ?? "")
         }
+    }
+
+    private mutating func add(_ text: String) {
         do {
             guard case .mapping(let settings)? = try YAMLReader.document(text)?.content,
                 let yaml = settings.first(where: { $0.key.text == SiteRuleText.setting })?.value
@@ -42,6 +44,11 @@ struct SiteGuards: Sendable {
                 rules.insert([site.key, entry.key] + entry.texts)
             }
         }
+    }
+
+    /// Whether a place has lost the key of a guard.
+    func lack(any former: SiteGuards) -> Bool {
+        !Set(former.rules.map { $0.prefix(2) }).isSubset(of: rules.map { $0.prefix(2) })
     }
 
     func exceed(_ running: SiteGuards) -> Bool {

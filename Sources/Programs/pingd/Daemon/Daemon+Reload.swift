@@ -21,7 +21,7 @@ extension Daemon {
     /// Reads all settings again, and posts the result.
     func readSettings() {
         Self.reader.async {
-            [read, post, keyringStore, accessLog, path = configuration.fileOfSites] in
+            [read, post, keyringStore, accessLog, sources = configuration.sources] in
             let saves: Int = keyringStore.saves
             // A rotation of the log must work even if a setting is wrong.
             accessLog.reopen()
@@ -32,7 +32,7 @@ extension Daemon {
                 return next
             }
             var reading = SettingsReading(result: result, keyringSaves: saves, accessLog: file)
-            reading.guards = (try? result.get().guards) ?? SiteGuards(inFileAt: path)
+            reading.guards = (try? result.get().guards) ?? SiteGuards(in: sources)
             post(.settingsRead(reading))
         }
     }
@@ -62,7 +62,7 @@ extension Daemon {
             gateway.record(.reloaded(changed: [], failure: error.sentence))
             return error.sentence
         }
-        current.guards = next.guards
+        (current.guards, current.files) = (next.guards, next.files)
         accessLog.use(reading.accessLog, logger: logger)
         // The log and the service manager must not report a lockout before it has taken effect.
         await gateway.turned()

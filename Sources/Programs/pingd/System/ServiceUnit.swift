@@ -41,13 +41,11 @@ struct ServiceUnit: Sendable {
         return if case .exited(0, let shown) = outcome { ServiceUnit(shown: shown) } else { nil }
     }
 
-    func starts(withFile path: String) -> Bool {
-        words("ExecStart").contains { word in
-            InputFile.resolved(String(word.trimmingPrefix("--config="))).map {
-                $0 == InputFile.resolved(path)
-            }
-                == true
-        }
+    /// The files of settings with which the unit starts pingd.
+    var files: [String] {
+        let all: [String] = words("ExecStart").flatMap { $0.parts(separatedBy: "=", atMost: 2) }
+        let given: [String] = zip(all, all.dropFirst()).filter { $0.0 == "--config" }.map(\.1)
+        return (try? ConfigurationFiles.files(in: given)) ?? given
     }
 
     /// Returns a sentence for each path that the unit could not use; needs root.
