@@ -103,7 +103,7 @@ import Testing
         ) async -> PasswordGate.Verdict {
             let source = PasswordGate.Source(
                 SocketAddress(literal: host, port: 1),
-                at: ServiceName("web").map { SiteKey(site, $0) }
+                under: site.hashValue
             )
             return await withCheckedContinuation { waiter in
                 let verdict = gate.check(
@@ -136,7 +136,7 @@ import Testing
         }
         #expect(await logins.check("u0:secret") == .right)
         // Otherwise the limit would not slow a guess at the password of someone elsewhere.
-        #expect(await logins.check("u1:secret") == .limited)
+        #expect(await logins.check("u1:secret") == .limited(.seconds(6)))
         #expect(await logins.check("u1:secret", at: "b.test") == .right)
         #expect(await logins.check("u0:secret\0", from: "2001:db8:1::1") == .wrong)
         #expect(await logins.check("u1:secret", after: .seconds(6)) == .right)
@@ -155,7 +155,9 @@ import Testing
         let office = await logins.check(atOnce: (0..<200).map { "u\($0):secret" })
         #expect(office.allSatisfy { $0 == .right })
         let flood = await logins.check(atOnce: (0..<400).map { "u0:guess\($0)" })
-        #expect(flood.count { $0 == .wrong } == 10 && flood.count { $0 == .limited } == 390)
+        #expect(
+            flood.count { $0 == .wrong } == 10 && flood.count { $0 == .limited(.seconds(6)) } == 390
+        )
     }
 
     @Test func `a file without users admits nobody`() async throws {

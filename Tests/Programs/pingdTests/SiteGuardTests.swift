@@ -59,7 +59,8 @@ import Testing
         let users = try TemporaryFile(Self.user)
         let (value, isGuard): (String, Bool) =
             switch key {
-            case .allow: ("10.0.0.1", true)
+            case .allow, .deny: ("10.0.0.1", true)
+            case .rateLimit: ("10/m POST", true)
             case .auth: ("l/v", true)
             case .passwordFile: (users.path, true)
             case .respond: ("404", true)

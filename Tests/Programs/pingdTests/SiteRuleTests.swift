@@ -110,6 +110,48 @@ import Testing
         }
     }
 
+    @Test func `a login form takes few guesses of each client, however they are spelled`() throws {
+        let rules = "site: {shop.test/login: {rate-limit: 3/h POST}, shop.test: {rate-limit: 9/h}}"
+        let file = try TemporaryFile(rules)
+        let node = try gateway(file)
+        func statuses(_ lines: String..., from client: String = "192.0.2.1") throws -> [Int] {
+            try lines.map { try visit($0, "X-Forwarded-For: \(client)").status }
+        }
+        #expect(try statuses("POST /login", "post /login/", "POST /login.json") == [200, 200, 200])
+        #expect(try statuses("POST /login?a", "POST /LOGIN", "POST //login") == [429, 400, 400])
+        let wait = try visit("POST /login", "X-Forwarded-For: 192.0.2.1").fields["retry-after"]
+        #expect(1...1_200 ~= Int(wait ?? "") ?? 0)
+        #expect(try statuses("POST /login", from: "192.0.2.2") == [200])
+        let pages = try (0..<10).flatMap { try statuses($0 % 2 == 0 ? "GET /login" : "GET /") }
+        #expect(pages == Array(repeating: 200, count: 9) + [429])
+        _ = try reload(node, file, rules + "\nlog-level: debug")
+        #expect(try statuses("POST /login") == [429])
+        try logged(#""error":"rate-limited""#)
+        try eventually { try node.ask("GET /status").body.contains(#""verdict":"well""#) }
+    }
+
+    @Test func `a denied address stays out of longer prefixes, unless they turn that off`() throws {
+        _ = try gateway(
+            TemporaryFile(
+                """
+                site:
+                  shop.test: {deny: 192.0.2.0/24}
+                  shop.test/in: {deny: "2001:db8::1", allow: [192.0.0.0/8, "::/0"]}
+                  shop.test/appeal: {deny: off}
+                """
+            )
+        )
+        for (client, statuses) in [
+            "192.0.2.7": [403, 403, 200], "2001:db8::1": [200, 403, 200],
+            "192.0.3.1": [200, 200, 200], "unknown": [403, 403, 200],
+        ] {
+            let got = try ["/", "/in", "/appeal"].map {
+                try visit("GET " + $0, "X-Forwarded-For: \(client)").status
+            }
+            #expect(got == statuses, "\(client)")
+        }
+    }
+
     @Test(arguments: [true, false]) func `a body in chunks ends at max-body`(buffers: Bool) throws {
         _ = try gateway(TemporaryFile("site: {shop.test: {max-body: 10, buffer: \(buffers)}}"))
         let client = try TestConnection(

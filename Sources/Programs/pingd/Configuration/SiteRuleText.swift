@@ -54,7 +54,7 @@ enum SiteRuleText {
                     }
                     var rule: SiteRule = rules[place] ?? SiteRule()
                     try entry.forEach { value throws(SettingError) in
-                        try set(key, to: value, in: &rule, &files, configuration)
+                        try set(key, at: place, to: value, in: &rule, &files, configuration)
                     }
                     for header in entry.children {
                         try header.forEach { value throws(SettingError) in
@@ -104,6 +104,7 @@ enum SiteRuleText {
 
     private static func set(
         _ key: SiteRuleKey,
+        at place: SitePlace,
         to value: String,
         in rule: inout SiteRule,
         _ files: inout [String: PasswordFile],
@@ -127,6 +128,15 @@ enum SiteRuleText {
         case .intended: rule.isIntended = try SettingKind<Bool>.on.read(node, configuration)
         case .allow:
             rule.allowed = (rule.allowed ?? []) + (try value.parts(separatedBy: ",").map(network))
+        case .deny where value == "off": rule.denied = rule.denied ?? []
+        case .deny:
+            rule.denied = (rule.denied ?? []) + (try value.parts(separatedBy: ",").map(network))
+        case .rateLimit where value == "off": rule.rateLimits = []
+        case .rateLimit:
+            let example: String =
+                "10/m, 5/15m or 10/m POST PUT, with a period from 1s to 1d; or off"
+            guard let limit = RateLimit(value) else { throw .invalid(value, like: example) }
+            rule.rateLimits = [.init(limit, at: place)]
         case .header, .requestHeader: try SiteHeaderText.add(value, nil, as: key, to: &rule)
         case .authHeaders:
             rule.loginHeaders = (rule.loginHeaders ?? []) + (try SiteHeaderText.names(in: value))

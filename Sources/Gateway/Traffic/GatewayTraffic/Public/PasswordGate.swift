@@ -5,7 +5,6 @@ import GatewayRequests
 import HTTP1
 import HTTPServer
 import Reactor
-import ServiceRouting
 import Synchronization
 
 /// Basic authentication: checks passwords on a thread of its own, and limits the wrong ones.
@@ -15,10 +14,10 @@ import Synchronization
 /// limit, a source passes only with a password that has been right there. Otherwise a guesser
 /// could try all remembered passwords at no cost.
 final class PasswordGate: Sendable {
-    enum Verdict: Sendable {
+    enum Verdict: Equatable, Sendable {
         case right, wrong
-        /// The visitor's network has sent too many wrong passwords.
-        case limited
+        /// The visitor's network has sent too many wrong passwords, and must wait for so long.
+        case limited(Duration)
         /// Too many passwords wait for their check.
         case busy
 
@@ -34,27 +33,14 @@ final class PasswordGate: Sendable {
                     #"Basic realm="\#(realm)", charset="UTF-8""#
                 )
                 return (response, "unauthorized")
-            case .limited:
-                var response: Response = .bare(.tooManyRequests)
-                response.fields.append("Retry-After", "\(PasswordGate.interval.components.seconds)")
-                return (response, "too-many-passwords")
+            case .limited(let wait):
+                return (.tooManyRequests(retryAfter: wait), "too-many-passwords")
             }
         }
     }
 
     /// A network at one site, which has one budget of guesses.
-    struct Source: Hashable, Sendable {
-        /// Stands for all sources that find no room.
-        fileprivate static let others = Source(nil, at: nil)
-
-        private let network: SocketAddress?
-        private let site: SiteKey?
-
-        init(_ visitor: SocketAddress?, at site: SiteKey?) {
-            network = visitor?.household
-            self.site = site
-        }
-    }
+    typealias Source = RateLimiter.Counter
 
     private struct Guess: Hashable, Sendable {
         let credentials: BasicCredentials
@@ -76,13 +62,7 @@ final class PasswordGate: Sendable {
         var waiting: [Attempt: [Waiter]] = [:]
         /// The waiting guesses of each source, each with the hash for an unknown user.
         var lines: [Source: [(guess: Guess, decoy: String)]] = [:]
-        /// When each source may send a whole burst of guesses again.
-        var refills: [Source: Instant] = [:]
         var now: Instant = .origin
-
-        func isLimited(_ source: Source) -> Bool {
-            (refills[source] ?? now) - now > PasswordGate.interval * (PasswordGate.burst - 1)
-        }
 
         mutating func note(_ attempt: Attempt, isRight: Bool) {
             if known.count >= PasswordGate.memoryLimit {
@@ -91,34 +71,23 @@ final class PasswordGate: Sendable {
                 if known.count > PasswordGate.memoryLimit / 2 { known = [:] }
             }
             known[attempt] = isRight
-            guard isRight else {
-                let refill: Instant = max(refills[attempt.source] ?? now, now)
-                return refills[attempt.source] = refill + PasswordGate.interval
-            }
+            guard isRight else { return }
             if right.count >= PasswordGate.memoryLimit { right.removeFirst() }
             right.insert(attempt.guess)
         }
-
-        mutating func admitted(_ source: Source) -> Source {
-            guard refills.count >= PasswordGate.memoryLimit, refills[source] == nil else {
-                return source
-            }
-            guard refills[.others] ?? now <= now else { return .others }
-            refills = refills.filter { [now] in $0.value > now }
-            return refills.count < PasswordGate.memoryLimit ? source : .others
-        }
     }
 
-    private static let burst: Int = 10
-    private static let interval: Duration = .seconds(6)
+    private static let guesses = RateLimit(10, per: .seconds(60))
     /// The sources whose guesses wait, the guesses of each, and those of all.
     private static let sourceLimit: Int = 256
     private static let lineLimit: Int = 512
     private static let waitingLimit: Int = 4_096
-    /// The passwords, the attempts and the sources that are remembered.
+    /// The passwords and the attempts that are remembered.
     private static let memoryLimit: Int = 16_384
 
     private let state = Mutex(State())
+    /// Its own table, which no flood of other requests can fill.
+    private let limiter = RateLimiter(clients: memoryLimit)
     private let thread = BlockingPool(name: "passwords")
 
     /// Whether these fields have a password of the present file that is right, or is being checked.
@@ -133,7 +102,7 @@ final class PasswordGate: Sendable {
     /// Returns the verdict; `nil` if `later` will get it, on another thread.
     func check(
         _ fields: HeaderFields,
-        of visitor: Source,
+        of source: Source,
         in file: PasswordFile,
         at now: Instant = MonotonicClock.now,
         later: (@Sendable (Verdict) -> Void)?
@@ -142,12 +111,11 @@ final class PasswordGate: Sendable {
         let guess = Guess(credentials: credentials, hash: file.hash(of: credentials.user))
         return state.withLock { state in
             state.now = max(state.now, now)
-            if let isRight = state.known[Attempt(guess: guess, source: visitor)] {
-                return isRight ? .right : .wrong
-            }
-            let source: Source = state.admitted(visitor)
             let attempt = Attempt(guess: guess, source: source)
-            guard !state.isLimited(source) else { return .limited }
+            if let isRight = state.known[attempt] { return isRight ? .right : .wrong }
+            if let wait = limiter.wait(of: source, Self.guesses, at: state.now) {
+                return .limited(wait)
+            }
             guard !state.right.contains(guess) else {
                 state.note(attempt, isRight: true)
                 return .right
@@ -175,9 +143,12 @@ final class PasswordGate: Sendable {
         let hasMore: Bool = state.withLock { state in
             state.note(Attempt(guess: guess, source: source), isRight: isRight)
             var line = state.lines.removeValue(forKey: source) ?? []
-            let count: Int = state.isLimited(source) ? line.count : 1
+            if !isRight { limiter.take(source, of: Self.guesses, at: state.now) }
+            let wait: Duration? = limiter.wait(of: source, Self.guesses, at: state.now)
+            let count: Int = wait != nil ? line.count : 1
             for ended in line.prefix(count).map(\.guess) {
-                let verdict: Verdict = ended != guess ? .limited : isRight ? .right : .wrong
+                let verdict: Verdict =
+                    ended != guess ? .limited(wait ?? .zero) : isRight ? .right : .wrong
                 let waiters = state.waiting.removeValue(
                     forKey: Attempt(guess: ended, source: source)
                 )

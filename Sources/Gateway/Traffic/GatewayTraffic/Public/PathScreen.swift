@@ -1,28 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import ServiceRouting
 import TextForms
 
 /// Spares most paths their reading as a `LoosePath`, which takes as long as the rest of a request.
 ///
-/// A path passes if every server reads it alike, and if it begins like no prefix that could claim
-/// it by another spelling. `VisitorTests` compare the result with that of the full reading.
+/// A path passes if every server reads it alike, and no prefix could claim it by another spelling:
+/// it lies literally below each such prefix that it begins like. `VisitorTests` compare the result
+/// with that of the full reading.
 struct PathScreen: Sendable {
-    /// How those prefixes begin, in lower case: a slash, and their first name without `.html`.
-    private let beginnings: [[UInt8]]
+    /// Those prefixes, and how they begin in lower case: with their first name without `.html`.
+    private let prefixes: [(text: String, beginning: [UInt8])]
 
     init(_ routes: [SiteRoute]) {
-        beginnings = routes.filter { !$0.prefix.isEmpty }
+        prefixes = routes.filter { !$0.prefix.isEmpty }
             .filter { $0.policy.isGuarded || !Self.isPlain($0.prefix) }
             .map { route in
                 let path: LoosePath? = route.loose?.lowercased
-                return [UInt8(ascii: "/")] + ((path?.withoutHTML ?? path)?.firstName ?? [])
+                let name: [UInt8] = Array((path?.withoutHTML ?? path)?.firstName ?? [])
+                return (route.prefix, [UInt8(ascii: "/")] + name)
             }
     }
 
     func passes(_ path: String) -> Bool {
         guard Self.isPlain(path) else { return false }
-        return !beginnings.contains { beginning in
-            path.utf8.starts(with: beginning) { (0x41...0x5A ~= $0 ? $0 | 0x20 : $0) == $1 }
+        return prefixes.allSatisfy { text, beginning in
+            !path.utf8.starts(with: beginning) { (0x41...0x5A ~= $0 ? $0 | 0x20 : $0) == $1 }
+                || ProxyPath.isBelow(path, text)
         }
     }
 

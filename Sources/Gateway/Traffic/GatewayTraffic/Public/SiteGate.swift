@@ -22,6 +22,8 @@ struct SiteGate: Sendable {
     }
 
     let passwords = PasswordGate()
+    /// Outlasts a reload, so that only a changed rule begins to count anew.
+    private let limiter = RateLimiter()
     private let proxy: RequestProxy
     private let monitor: RequestMonitor
 
@@ -30,7 +32,7 @@ struct SiteGate: Sendable {
         monitor = proxy.monitor
     }
 
-    /// Passes the request on if the visitor is in the policy's networks, and has its password.
+    /// Passes the request on if the visitor's address may make it, and it has the password.
     func check(
         _ request: Request,
         _ client: RemoteClient,
@@ -47,12 +49,23 @@ struct SiteGate: Sendable {
         {
             return answer(request, route, view, .bare(.forbidden), error: "forbidden")
         }
+        if let (limit, rule) = route.policy.rateLimit(of: request.method),
+            let wait = limiter.take(.init(visitor, under: rule), of: limit, at: MonotonicClock.now)
+        {
+            return answer(
+                request,
+                route,
+                view,
+                .tooManyRequests(retryAfter: wait),
+                error: "rate-limited"
+            )
+        }
         guard route.policy.passwords != nil || route.policy.login != nil else {
             return pass(request, client, route, view)
         }
         let arrival = Arrival(request, client, route, view)
         guard let file = route.policy.passwords else { return ask(about: arrival) }
-        let source = PasswordGate.Source(visitor, at: route.key)
+        let source = PasswordGate.Source(visitor, under: route.key.hashValue)
         if let verdict = passwords.check(request.fields, of: source, in: file, later: nil) {
             return follow(.password(verdict), arrival)
         }

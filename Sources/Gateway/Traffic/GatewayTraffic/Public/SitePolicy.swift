@@ -44,6 +44,9 @@ final class SitePolicy: Sendable {
     /// Whether the application still gets the challenges of ACME that `answer` covers.
     private let sparesChallenges: Bool
     private let allowed: [NetworkPrefix]?
+    let denied: [NetworkPrefix]
+    /// That of the longest prefix comes first.
+    let rateLimits: [SiteRule.PlacedLimit]
     private let headers: [SiteRule.Header]
     /// The same without HSTS, which only TLS may carry (RFC 6797 §7.2); `nil` if it has none.
     private let inClearText: SitePolicy?
@@ -75,7 +78,11 @@ final class SitePolicy: Sendable {
         passwords = rules.compactMap(\.passwords).last ?? nil
         allowed = rules.compactMap(\.allowed).last
         admitsProxies = rules.last { $0.allowed != nil }?.isIntended == true
-        guards = Self.guards(of: rules)
+        var sum = SiteRule()
+        denied = Self.inForce(rules.compactMap(\.denied))
+        rateLimits = Self.inForce(rules.compactMap(\.rateLimits))
+        (sum.denied, sum.rateLimits) = (denied, rateLimits)
+        guards = Self.guards(of: rules + [sum])
         isGuarded = !guards.isEmpty
         let byName = Dictionary(rules.flatMap(\.headers).map { ($0.name.lowercased(), $0) }) { $1 }
         headers = byName.sorted { $0.key < $1.key }.map(\.value)
@@ -90,6 +97,11 @@ final class SitePolicy: Sendable {
                 ofAnyHost: ofAnyHost,
                 sources: sources
             ) : nil
+    }
+
+    /// Joins the lists after the last empty one, the latest first.
+    private static func inForce<Element>(_ lists: [[Element]]) -> [Element] {
+        lists.reversed().prefix { !$0.isEmpty }.flatMap(\.self)
     }
 
     /// The last answer that no later rule has turned off by the same key.
@@ -170,12 +182,22 @@ final class SitePolicy: Sendable {
 
     func hasSameGuards(as other: SitePolicy) -> Bool { guards == other.guards }
 
-    /// A visitor whose address is not known is in no network.
+    /// A visitor whose address is not known passes neither `allow` nor `deny`.
     func allows(_ visitor: SocketAddress?) -> Bool {
-        guard let allowed else { return true }
+        guard allowed != nil || !denied.isEmpty else { return true }
         guard let visitor = visitor?.unmapped else { return false }
-        if case .unix = visitor { return false }
-        return allowed.contains { $0.contains(Endpoint(visitor).address) }
+        if case .unix = visitor { return allowed == nil }
+        let address = Endpoint(visitor).address
+        return allowed?.contains { $0.contains(address) } != false
+            && !denied.contains { $0.contains(address) }
+    }
+
+    /// The limit of the longest prefix that has one for the method.
+    func rateLimit(of method: HTTPMethod) -> (limit: RateLimit, rule: Int)? {
+        for placed in rateLimits where placed.limit.covers(method) {
+            return (placed.limit, placed.rule)
+        }
+        return nil
     }
 
     /// The response of `redirect` or `respond`, or the way from a stripped prefix to its folder.
@@ -242,11 +264,13 @@ final class SitePolicy: Sendable {
         case .authHost: loginHost
         case .buffer: buffers ? nil : "false"
         case .compress: compresses ? "true" : nil
+        case .deny: names(denied.map { "\($0)" })
         case .header where headers.isEmpty: nil
         case .header: headers.map { "\($0.name.lowercased()):\($0.value)" }.joined(separator: "\n")
         case .intended: nil
         case .maxBody: maxBody == .max ? nil : "\(maxBody)"
         case .passwordFile: passwords?.users.joined(separator: ":")
+        case .rateLimit: names(rateLimits.map(\.limit.text))
         case .redirect: redirects ? answer?.text : nil
         case .requestHeader: names(requestHeaders.map(\.name))
         case .respond: redirects ? nil : answer?.text

@@ -14,10 +14,12 @@ package enum SiteRuleKey: String, CaseIterable, Sendable {
     case authHost = "auth-host"
     case buffer
     case compress
+    case deny
     case header
     case intended
     case maxBody = "max-body"
     case passwordFile = "password-file"
+    case rateLimit = "rate-limit"
     case redirect
     case requestHeader = "request-header"
     case respond
@@ -27,7 +29,8 @@ package enum SiteRuleKey: String, CaseIterable, Sendable {
     /// Whether the key can keep a visitor out, or belongs to one that can.
     package var isOfGuard: Bool {
         switch self {
-        case .allow, .auth, .authHeaders, .authHost, .passwordFile, .respond: true
+        case .allow, .auth, .authHeaders, .authHost, .deny, .passwordFile, .rateLimit, .respond:
+            true
         case .buffer, .compress, .header, .intended, .maxBody, .redirect, .requestHeader,
             .stripPrefix,
             .timeout:
@@ -38,11 +41,9 @@ package enum SiteRuleKey: String, CaseIterable, Sendable {
     /// Whether a place may have the key several times.
     package var isList: Bool {
         switch self {
-        case .allow, .authHeaders, .header, .requestHeader: true
-        case .auth, .authHost, .buffer, .compress, .intended, .maxBody, .passwordFile, .redirect,
-            .respond,
-            .stripPrefix,
-            .timeout:
+        case .allow, .authHeaders, .deny, .header, .requestHeader: true
+        case .auth, .authHost, .buffer, .compress, .intended, .maxBody, .passwordFile, .rateLimit,
+            .redirect, .respond, .stripPrefix, .timeout:
             false
         }
     }
@@ -54,6 +55,17 @@ enum SiteGuard: Equatable, Sendable {
     case passwords(PasswordFile)
     case login(LoginServer)
     case hidden
+    case denied([NetworkPrefix])
+    /// The limit of the longest prefix comes first.
+    case limits([RateLimit])
+
+    /// Whether it admits only some clients; the others only slow down or shut out a few.
+    var isExclusive: Bool {
+        switch self {
+        case .networks, .passwords, .login, .hidden: true
+        case .denied, .limits: false
+        }
+    }
 }
 
 /// What the setting `site` says about one host or prefix; a key that it lacks is `nil`.
@@ -87,6 +99,18 @@ package struct SiteRule: Equatable, Sendable {
         }
     }
 
+    /// A limit, whose count is shared by all hosts and paths of its rule.
+    package struct PlacedLimit: Equatable, Sendable {
+        let limit: RateLimit
+        /// A hash of the rule's place and its limit.
+        let rule: Int
+
+        package init(_ limit: RateLimit, at place: SitePlace) {
+            self.limit = limit
+            rule = [place.text, limit.text].hashValue
+        }
+    }
+
     package var maxBody: Int?
     package var headers: [Header] = []
     package var timeout: Duration?
@@ -97,6 +121,10 @@ package struct SiteRule: Equatable, Sendable {
     /// Where `passwords` come from.
     package var passwordPath: String?
     package var allowed: [NetworkPrefix]?
+    /// Adds to the networks of shorter prefixes; empty to admit those again.
+    package var denied: [NetworkPrefix]?
+    /// Comes before the limits of shorter prefixes; empty to end those.
+    package var rateLimits: [PlacedLimit]?
     package var requestHeaders: [Header] = []
     package var stripsPrefix: Bool?
     /// `.some(nil)` opens a prefix, as it does for `answer`.
@@ -117,7 +145,9 @@ package struct SiteRule: Equatable, Sendable {
         switch key {
         case .allow: allowed != nil
         case .auth: login != nil
+        case .deny: denied != nil
         case .passwordFile: passwords != nil
+        case .rateLimit: rateLimits != nil
         case .respond: answer != nil && !isRedirect
         case .authHeaders, .authHost, .buffer, .compress, .header, .intended, .maxBody, .redirect,
             .requestHeader,
@@ -131,7 +161,9 @@ package struct SiteRule: Equatable, Sendable {
         switch key {
         case .allow: allowed.map(SiteGuard.networks)
         case .auth: (login ?? nil).map(SiteGuard.login)
+        case .deny: denied.flatMap { $0.isEmpty ? nil : .denied($0) }
         case .passwordFile: (passwords ?? nil).map(SiteGuard.passwords)
+        case .rateLimit: rateLimits.flatMap { $0.isEmpty ? nil : .limits($0.map(\.limit)) }
         case .respond: (answer ?? nil)?.isRefusal == true ? .hidden : nil
         case .authHeaders, .authHost, .buffer, .compress, .header, .intended, .maxBody, .redirect,
             .requestHeader,

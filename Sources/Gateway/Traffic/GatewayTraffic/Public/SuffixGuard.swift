@@ -75,6 +75,8 @@ struct SuffixGuard: Sendable {
             rule.isIntended = guarded.admitsProxies
             switch (wanted, plain.guards[key]) {
             case (.networks(let one), .networks(let other)?): rule.allowed = common(one, other)
+            case (.denied, _): rule.denied = guarded.denied
+            case (.limits, _): rule.rateLimits = guarded.rateLimits
             case (_, .some): return nil
             case (.networks(let all), nil): rule.allowed = all
             case (.passwords(let file), nil): rule.passwords = file

@@ -67,7 +67,8 @@ struct GuardBypass {
                 $0.host.hasPrefix("www.") ? String($0.host.dropFirst(4)) : "www." + $0.host
             }
             return open.filter { source($0) == nil }.compactMap { open in
-                let alike: Way? = open.policy.isGuarded ? nil : byTwin[open.host]?.first ?? ofPath
+                let isClosed: Bool = open.policy.guards.values.contains(where: \.isExclusive)
+                let alike: Way? = isClosed ? nil : byTwin[open.host]?.first ?? ofPath
                 return (ofAnyHost ?? byWildcard[open.host]?.first ?? alike).map { (open, $0) }
             }
         }
