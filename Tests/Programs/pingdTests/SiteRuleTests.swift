@@ -127,7 +127,8 @@ import Testing
         _ = try reload(node, file, rules + "\nlog-level: debug")
         #expect(try statuses("POST /login") == [429])
         try logged(#""error":"rate-limited""#)
-        try eventually { try node.ask("GET /status").body.contains(#""verdict":"well""#) }
+        try eventually { try node.ask("GET /status").body.contains(/"refused":[1-9]/) }
+        #expect(try !node.ask("GET /status").body.contains(/"code":"(visitors|requests)-/))
     }
 
     @Test func `a denied address stays out of longer prefixes, unless they turn that off`() throws {

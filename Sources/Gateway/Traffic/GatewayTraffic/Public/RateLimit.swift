@@ -2,6 +2,7 @@
 
 import Determinism
 import GatewayAPI
+import GatewayRequests
 import HTTP1
 import HTTPServer
 import Reactor
