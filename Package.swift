@@ -199,8 +199,8 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayACME", "GatewayCluster", "GatewayRequests", "Counting", "Determinism",
                 "GatewayAPI", "HTTP1", "HTTPClient", "HTTPServer", "Memberlist", "Messaging",
                 "Reactor", "ServiceRouting", "TLS", "TextForms", "Journal", "MemberAddresses",
-                "Wire", "ACME", "Findings", "CISAL", "CCrypt", "CFiles", "MemberTraits", deque,
-                logging,
+                "Wire", "ACME", "Findings", "CISAL", "CCrypt", "CFiles", "MemberTraits",
+                "Terminal", deque, logging,
             ]
         ),
     ],

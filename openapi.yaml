@@ -3685,10 +3685,12 @@ paths:
   /services/{name}/retire:
     post:
       operationId: retireService
-      summary: Stop missing a service whose instance has crashed or stopped at this node
+      summary: Stop missing a service, and end the sites that it has announced
       description: >-
         Ends the findings `instance-expired`, `service-crashing` and `redundancy-lost` of this node
-        for the service. A published site or a forward still expects it.
+        for the service. All gateways stop serving the hostnames that it has announced, except those
+        that an instance still announces. A site in a gateway's settings, or a forward, still
+        expects it.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ServiceName'
@@ -3704,7 +3706,15 @@ paths:
                   service: { type: string }
                   retired:
                     type: boolean
-                    description: False if the node was missing no instance of it.
+                    description: False if the node was missing no instance of it, and no site has ended.
+                  hostnames:
+                    type: array
+                    items: { type: string }
+                    description: The announced hostnames that the gateways no longer serve.
+                  notKnown:
+                    type: array
+                    items: { type: string }
+                    description: The gateways that have not replied, and may still serve one.
               example: { service: api, retired: true }
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
@@ -5231,7 +5241,8 @@ components:
     RegistrationRefused:
       description: >-
         `registration-not-allowed`: an address is outside `--service-register`, or is a listener of
-        the node. The codes of a foreign origin and of a missing permission apply too.
+        the node. `hostname-not-allowed`: no gateway has a new hostname of `publish` in its
+        `--public-domain`. The codes of a foreign origin and of a missing permission apply too.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -6433,6 +6444,13 @@ components:
           type: array
           maxItems: 8
           items: { type: string, pattern: '^[!-+\--~]{1,63}$' }
+        publish:
+          type: array
+          maxItems: 16
+          items: { type: string, maxLength: 253 }
+          description: >-
+            Hostnames like `blog.example.com` under which gateways serve the service, if their
+            `--public-domain` allows them, until the service is retired. See `docs/api/public.md`.
         connections:
           type: integer
           minimum: 1
@@ -6472,6 +6490,10 @@ components:
         checkFailure: { type: string, description: Why the last check has failed. }
         replacedBy: { type: string, description: The id of the instance that has replaced it. }
         expires: { type: string, format: date-time }
+        notes:
+          type: array
+          items: { type: string }
+          description: Why hostnames that this request has added will not be served, a sentence each.
     ServiceEvent:
       type: object
       description: The data of an event of type `service-update`.
@@ -7823,6 +7845,7 @@ components:
             - head-too-large
             - holder-outdated
             - holder-unavailable
+            - hostname-not-allowed
             - idempotency-key-in-flight
             - idempotency-key-interrupted
             - idempotency-key-reused

@@ -81,6 +81,11 @@ package enum HostName {
             }
     }
 
+    /// Whether a canonical name is the domain itself, or lies below it.
+    package static func lies(_ name: String, in domain: String) -> Bool {
+        name == domain || name.hasSuffix("." + domain)
+    }
+
     /// The name in lower case, without the dot that marks it as complete.
     @inlinable
     package static func canonical(_ name: some StringProtocol) -> String {

@@ -3,6 +3,7 @@
 import COpenSSL
 import Glibc
 package import Reactor
+import TextForms
 
 /// One end of a connection over TLS.
 ///
@@ -72,6 +73,13 @@ package final class TLSStream {
 
     /// The name that a client has asked for, if it has just refused the certificate; else `nil`.
     package var refusedHost: String? { copenssl_refused_host(pointer).map { String(cString: $0) } }
+
+    /// The name that a client has asked for, if no certificate has it; else `nil`.
+    package var uncoveredHost: String? {
+        guard let certificates, let name = copenssl_asked_host(pointer) else { return nil }
+        let host: String = HostName.canonical(String(cString: name))
+        return certificates.cover(host) ? nil : host
+    }
 
     /// The common names of the peer's certificate, in the order of its subject.
     ///

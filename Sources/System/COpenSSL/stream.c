@@ -232,6 +232,10 @@ const char *copenssl_stream_problem(copenssl_stream *stream) {
     return ERR_reason_error_string(ERR_peek_last_error());
 }
 
+const char *copenssl_asked_host(copenssl_stream *stream) {
+    return copenssl_wanted_host(stream->connection);
+}
+
 const char *copenssl_refused_host(copenssl_stream *stream) {
     switch (ERR_GET_REASON(ERR_peek_last_error()) - SSL_AD_REASON_OFFSET) {
     case SSL_AD_BAD_CERTIFICATE:

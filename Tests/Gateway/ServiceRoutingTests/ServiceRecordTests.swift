@@ -47,6 +47,10 @@ import Testing
         let text = "00000700001\napi:hfit3o9q80r blue 19 v2,a=b\ndb:hslo3o9q80b  100 "
         #expect(ServiceRecord(offers, version: version).bytes == Array(text.utf8))
         #expect(ServiceRecord(Array((text + " later fields").utf8))?.offers == offers)
+        blue.hostnames = ["a.test", "b.test"]
+        let line = "00000700001\napi:hfit3o9q80r blue 19 v2,a=b a.test,b.test"
+        #expect(ServiceRecord([blue], version: version).bytes == Array(line.utf8))
+        #expect(ServiceRecord(Array((line + ",*.test later").utf8))?.offers == [blue])
     }
 
     @Test(arguments: [

@@ -11,6 +11,8 @@ package struct ServiceExpectation: Sendable {
     package var forwards: [String] = []
     /// Whether there are instances, but for TCP where HTTP is needed, or the other way round.
     package var hasOtherKind: Bool = false
+    /// Whether the service has announced one of those sites itself.
+    package var isAnnounced: Bool = false
     /// Whether the settings have named it only seconds ago.
     package var isNew: Bool = false
     /// The id of an own instance that has crashed or expired, and has no healthy successor.
@@ -64,7 +66,9 @@ struct ExpectationRules {
             of: node.name,
             about: expected.service,
             "\(victims): no member has an instance of the service \(expected.service)\(kind).",
-            advice: "Start one, or correct the setting \(setting) of \(node.name) and reload it."
+            advice: expected.isAnnounced
+                ? "Start one. To end its sites, type: pingctl services retire \(expected.service)"
+                : "Start one, or correct the setting \(setting) of \(node.name) and reload it."
         )
     }
 

@@ -45,6 +45,8 @@ package enum FindingCode: String, CaseIterable, Sendable {
     case serviceDown = "service-down"
     case serviceMissing = "service-missing"
     case sitesDiffer = "sites-differ"
+    case siteMissing = "site-missing"
+    case hostnameUnserved = "hostname-unserved"
     case ruleIneffective = "rule-ineffective"
     case serviceUnguarded = "service-unguarded"
     case serviceCrashing = "service-crashing"
@@ -209,9 +211,9 @@ extension FindingCode {
             .isolated, .memberSuspect, .memberFailed, .notJoined, .split, .viewsDiffer,
             .partialView:
             .members
-        case .siteDown, .visitorsUnserved, .sitesDiffer, .ruleIneffective, .certificateFailing,
-            .certificateImpossible,
-            .certificateUntrusted:
+        case .siteDown, .visitorsUnserved, .sitesDiffer, .siteMissing, .hostnameUnserved,
+            .ruleIneffective,
+            .certificateFailing, .certificateImpossible, .certificateUntrusted:
             .site
         case .serviceDown, .serviceMissing, .serviceCrashing, .serviceHanging, .instanceFailing,
             .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing,
@@ -267,7 +269,7 @@ extension FindingCode {
         case .redundancyLost:
             Row(.warning, from: [.inside, .outside], causes: [.atAnyMember(.isolated)])
         case .siteDown: Row(.error, causes: [.atAnyMember(.isolated)])
-        case .visitorsUnserved: Row(.warning)
+        case .visitorsUnserved, .siteMissing, .hostnameUnserved: Row(.warning)
         case .serviceDown: Row(.error, from: [.inside, .outside])
         case .instanceFailing: Row(.warning, from: [.inside, .outside])
         case .instanceFlapping, .instanceExpired, .standbyFailing, .requestsFailing: Row(.warning)

@@ -62,12 +62,68 @@ package struct SiteFacts: Sendable {
         }
     }
 
+    /// A hostname that an instance announces in vain.
+    package struct Unserved: Sendable {
+        package enum Cause: Sendable {
+            case noGateway
+            case taken(by: String)
+            /// The gateway's settings are against it; both are parts of a sentence.
+            case refused(String, remedy: String)
+            case limit(each: Int, all: Int)
+        }
+
+        private let host: String
+        private let service: String
+        private let cause: Cause
+
+        package init(_ host: String, of service: String, _ cause: Cause) {
+            (self.host, self.service, self.cause) = (host, service, cause)
+        }
+
+        /// A part of a sentence; it names the host's parent domain, unless that is a top-level one.
+        package static func stepToAllow(_ host: String) -> String {
+            let labels: [String] = host.parts(separatedBy: ".")
+            let domain: String = labels.dropFirst(labels.count > 2 ? 1 : 0).joined(separator: ".")
+            return "add \(domain) to the setting public-domain of each gateway, and reload it"
+        }
+
+        fileprivate func finding(at name: String) -> FindingBody {
+            let (problem, advice): (String, String) =
+                switch cause {
+                case .noGateway:
+                    ("no gateway allows it", "To serve it, \(Self.stepToAllow(host)).")
+                case .taken(let owner):
+                    (
+                        "\(name) serves it for \(owner), which has announced it first",
+                        "Announce another name. Or stop announcing it for \(owner), and type: "
+                            + "pingctl services retire \(owner)"
+                    )
+                case .refused(let problem, let remedy):
+                    ("\(name) does not serve it: \(problem)", "On \(name), \(remedy). Then reload.")
+                case .limit(let each, let all):
+                    (
+                        "\(name) takes only \(each) hostnames of a service and \(all) in all, with "
+                            + "those that were retired within a week",
+                        "On \(name), add it to publish, and reload."
+                    )
+                }
+            let summary: String = "The service \(service) announces \(host), but \(problem)."
+            return FindingBody(.hostnameUnserved, of: name, about: host, summary, advice: advice)
+        }
+    }
+
     package var flaws: [Flaw] = []
+    package var unserved: [Unserved] = []
+    /// The sites for which clients have asked in vain, each with a gateway that has it.
+    package var missing: [String: String] = [:]
     package var differences: [Difference] = []
     /// This node's services that a gateway shows only after a login, and any member may reach.
     package var unguarded: [String] = []
     /// The gateways that have not told their sites.
     package var silent: [String] = []
+
+    /// Findings of each kind about hostnames.
+    private static let reportedLimit: Int = 10
 
     package init() {}
 
@@ -77,6 +133,7 @@ package struct SiteFacts: Sendable {
 
     func findings(at name: String) -> [FindingBody] {
         flaws.map { $0.finding(at: name) } + differences(at: name)
+            + unserved.prefix(Self.reportedLimit).map { $0.finding(at: name) } + missing(at: name)
             + unguarded.map { service in
                 FindingBody(
                     .serviceUnguarded,
@@ -88,6 +145,19 @@ package struct SiteFacts: Sendable {
                         + "Protect the gateways' own API with tokens."
                 )
             }
+    }
+
+    private func missing(at name: String) -> [FindingBody] {
+        missing.sorted { $0.key < $1.key }.prefix(Self.reportedLimit).map { site, other in
+            FindingBody(
+                .siteMissing,
+                of: name,
+                about: site,
+                "Clients ask \(name) for \(site), which it does not serve; \(other) does.",
+                advice: "On \(name), add it to publish, or allow it with public-domain, and "
+                    + "reload. Or take \(name) out of its DNS records."
+            )
+        }
     }
 
     private func differences(at name: String) -> [FindingBody] {

@@ -108,6 +108,8 @@ package struct OwnInstanceBody: APIBody {
     package var replacedBy: String?
     /// When the registration ends unless it is renewed: RFC 3339 with milliseconds, UTC.
     package var expires: String?
+    /// Why hostnames that this request has added will not be served, a sentence each.
+    package var notes: [String]?
 
     package init(service: String, instance: InstanceBody, target: String, source: String, open: Int)
     {
@@ -136,8 +138,12 @@ package struct ServiceEventBody: APIBody {
 /// The answer to `POST /services/{name}/retire`.
 package struct RetirementBody: APIBody {
     package var service: String
-    /// Whether the node had remembered a lost instance of it.
+    /// Whether the node had remembered a lost instance of it, or a site has ended.
     package var retired: Bool
+    /// The announced hostnames that the gateways no longer serve.
+    package var hostnames: [String]?
+    /// The gateways that have not replied, and may still serve one.
+    package var notKnown: [String]?
 
     package init(service: String, retired: Bool) {
         self.service = service

@@ -22,6 +22,8 @@ package struct CertificateNeeds: Sendable {
     let acme: ACMESettings?
     /// The folders of `--public-cert` that give no certificate.
     package var emptyFolders: [String] = []
+    /// False if only the announced hosts have changed, which must not hurry the orders that failed.
+    package var isReload: Bool = true
     package var hasSecureListener: Bool = false
     /// The hosts that stay without TLS beside a listener with it.
     package var plainHosts: Set<String> = []

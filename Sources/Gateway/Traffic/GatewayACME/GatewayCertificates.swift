@@ -68,7 +68,8 @@ struct GatewayCertificates: Sendable {
         let added = table.adopt(
             authority: next?.directory ?? "",
             ordered: orderedHosts,
-            covered: covered.subtracting(orderedHosts)
+            covered: covered.subtracting(orderedHosts),
+            isReload: published.isReload
         )
         for host in table.hosts.keys {
             table.update(host) { [identities] state in

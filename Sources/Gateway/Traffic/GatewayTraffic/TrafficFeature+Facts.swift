@@ -5,6 +5,7 @@ import GatewayACME
 package import GatewayAPI
 package import GatewayCluster
 package import MemberTraits
+import Reactor
 package import ServiceRouting
 
 /// What the traffic tells the self-check and the metrics.
@@ -20,6 +21,12 @@ extension TrafficFeature {
     package var visitorTotals: VisitorTotals { requests.monitor.visitorTotals }
     /// Has an element when requests have begun to fail or to hang, or an instance flaps.
     package var onsets: AsyncStream<Void> { requests.monitor.onsets }
+
+    /// Sets the function that runs when the sites change, or clients ask for one that is missing.
+    package func whenSitesChange(_ body: @escaping @Sendable () -> Void) {
+        announced.whenChanged.set { body() }
+        sites.missing.whenAsked.set { body() }
+    }
 
     package func noteChange(from former: ServiceInstance?, to instance: ServiceInstance?) {
         requests.monitor.noteChange(from: former, to: instance)
@@ -54,6 +61,7 @@ extension TrafficFeature {
         -> (sites: SiteFacts, gateways: GatewayFacts, refused: [String: [String]])
     {
         var (sites, found) = await gateways.ownFacts()
+        sites.unserved += announced.unserved
         sites.unguarded = services.open(among: found.guarded)
         return (sites, found, services.refused(among: found.publishers))
     }

@@ -20,6 +20,8 @@ package final class TrafficFeature: NodeFeature {
         package var proxy: ProxySettings?
         /// `nil` without a journal.
         package var instances: InstanceStore?
+        /// `nil` without a data directory.
+        package var claims: ClaimFile?
         /// Whether `--service-allow` is set, so that requests must not come before the services.
         package var hasServiceRules: Bool = false
         package var accessLog = AccessLog()
@@ -35,6 +37,7 @@ package final class TrafficFeature: NodeFeature {
     let certificates: CertificateDriver
     let expected: ExpectedServices
     let gateways: SiteSurvey
+    let announced: AnnouncedSites
     let figures: TrafficRoute
     private let forwarder: Forwarder
     private let admission: AccessControl
@@ -62,11 +65,13 @@ package final class TrafficFeature: NodeFeature {
         sites = PublicRoute(proxy: requests)
         certificates = CertificateDriver(access, editor, sites, settings.version, logger: logger)
         sites.challenges.answer(with: certificates.answers)
-        expected = ExpectedServices(sites: sites, forwarder: forwarder)
         gateways = SiteSurvey(sites, access: access, names: services.siteNames)
+        expected = ExpectedServices(sites: sites, gateways: gateways, forwarder: forwarder)
+        announced = AnnouncedSites(sites, certificates, gateways, file: parts.claims)
         figures = TrafficRoute(access: access, monitor: monitor, sites: sites)
         all = [
-            monitor, certificates, services, forwarder, expected, gateways, figures,
+            monitor, certificates, services, forwarder, expected, gateways, announced, figures,
+            InstancesRoute(roster: access.roster, services: services, gateways: gateways),
             RequestsRoute(access: access, monitor: monitor, admission: admission),
         ]
     }
@@ -123,9 +128,7 @@ package final class TrafficFeature: NodeFeature {
 
     package func publish(_ settings: PublicSettings) {
         requests.access.record(.maintenance(sites: settings.maintenance.sorted()))
-        let judged = settings.withJudgedFiles
-        certificates.adopt(judged.certificateNeeds) { sites.adopt(judged, ordered: $0) }
-        gateways.updateNames()
+        announced.adopt(settings.withJudgedFiles)
     }
 
     package func adopt(_ settings: ServiceSettings) throws(Problem) {
@@ -178,6 +181,7 @@ package final class TrafficFeature: NodeFeature {
 
     package func stop() {
         services.stop()
+        announced.stop()
         certificates.stop()
         services.proxy?.stop()
     }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import TextForms
+
 /// The name of a service: a DNS label in lower case (RFC 1123 §2.1), such as `api`.
 package struct ServiceName: Hashable, Comparable, Sendable, CustomStringConvertible {
     package static let maximumBytes: Int = 63
@@ -112,6 +114,18 @@ package struct ServiceOffer: Equatable, Sendable {
     package static let weights: ClosedRange<Int> = 1...10_000
     /// Tags of one instance.
     package static let tagLimit: Int = 8
+    /// Hostnames of one instance, and of one service.
+    package static let hostnameLimit: Int = 16
+    /// The form of an instance's hostnames, for error messages.
+    package static let hostnameRule: String =
+        "up to \(hostnameLimit) hostnames like blog.example.com, without https://, port, path or *"
+
+    /// Whether the text is one host's name in lower case, with a domain; no wildcard or address is.
+    package static func isHostname(_ text: String) -> Bool {
+        let labels: [String] = text.parts(separatedBy: ".")
+        return HostName.isValid(text) && text == text.lowercased() && labels.count > 1
+            && labels.allSatisfy { 1...63 ~= $0.utf8.count } && labels.last?.first?.isLetter == true
+    }
 
     /// Whether the text has 1 to 63 visible ASCII characters, and no comma.
     package static func isTag(_ text: String) -> Bool {
@@ -125,6 +139,8 @@ package struct ServiceOffer: Equatable, Sendable {
     /// The instance's share of the requests, relative to the other instances of the service.
     package var weight: Int = Self.standardWeight
     package var tags: [String] = []
+    /// The names under which gateways are to publish the service.
+    package var hostnames: [String] = []
     /// Whether the check passes with a redirect, which says little about the application.
     package var isRedirected: Bool = false
     /// Whether the instance serves at a former address, because its new one fails the check.

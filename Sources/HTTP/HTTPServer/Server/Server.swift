@@ -279,6 +279,8 @@ final class CurrentIdentity: Sendable {
 package enum ArrivalFailure: Sendable {
     /// The client has sent an alert about the certificate that it got for this name.
     case certificateRefused(host: String)
+    /// No certificate has the name that the client has asked for; it may go on all the same.
+    case nameUnknown(host: String)
     case noProxyHeader
 }
 

@@ -43,6 +43,9 @@ final class Handshake: ServedConnection, DeadlineHandler {
                 socket.peer
             )
         }
+        if step == .done || step == .failed || step == .lost, let host = tls.uncoveredHost {
+            server.context.settings.whenConnectionFails?(.nameUnknown(host: host), socket.peer)
+        }
         switch step {
         case .done:
             socket.certificate = tls.clientCertificate

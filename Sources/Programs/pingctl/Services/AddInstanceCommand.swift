@@ -87,7 +87,7 @@ struct AddInstanceCommand: NodeCommand {
     }
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
-        let (answer, isNew) = try register(at: node)
+        let (answer, isNew) = try register(at: node, session.console)
         let own: OwnInstanceBody = answer.body
         session.show(answer)
         if let successor = own.replacedBy {
@@ -119,7 +119,8 @@ struct AddInstanceCommand: NodeCommand {
 
     /// Repeats the registration until it is settled, so that it does not expire during the wait.
     private func register(
-        at node: NodeClient
+        at node: NodeClient,
+        _ console: Console
     ) throws(PingctlError) -> (NodeClient.DecodedReply<OwnInstanceBody>, isNew: Bool) {
         func put(replacing: Bool, wait: Duration) throws(PingctlError)
             -> NodeClient.DecodedReply<OwnInstanceBody>
@@ -134,6 +135,7 @@ struct AddInstanceCommand: NodeCommand {
         }
         let deadline: ContinuousClock.Instant = .now + wait
         var answer = try put(replacing: instance.replace && wait == .zero, wait: .zero)
+        for note in answer.body.notes ?? [] { console.complain(note) }
         let isNew: Bool = answer.status == 201
         var isDone: Bool = wait == .zero
         while !isDone, answer.body.replacedBy == nil {

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import GatewayAPI
+import TextForms
 
 /// `pingctl services drain`: POST /services/{name}/drain.
 struct DrainCommand: NodeCommand {
@@ -146,11 +147,17 @@ extension NodeClient {
 struct RetireServiceCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "retire",
-        abstract: "Tells the node that a crashed or stopped service is no longer needed.",
+        abstract: "Says that a crashed or stopped service is no longer needed, and ends its sites.",
         discussion: """
             A node misses a service whose instance has crashed there, or was stopped by SIGTERM \
-            to pingctl run. This ends those findings. A published site or a forward still expects \
-            its service. The exit code is 1 if the node misses no instance of the service.
+            to pingctl run. This ends those findings at the node that you ask.
+
+            All gateways also stop serving the hostnames that the service has announced with \
+            --publish, except those that an instance still announces. A site in a gateway's \
+            settings, or a forward, still expects its service.
+
+            The exit code is 1 if there was nothing to retire, and 2 if a gateway that did not \
+            reply may still serve a hostname.
 
             EXAMPLES
               pingctl services retire api
@@ -174,12 +181,24 @@ struct RetireServiceCommand: NodeCommand {
 
     func ask(_ node: NodeClient, _ session: CommandContext) throws(PingctlError) -> ExitStatus {
         let target = "/services/\(name)/retire"
-        let answer = try node.ask(target, method: "POST", for: RetirementBody.self)
-        session.show(answer.bytes) { answer.body.retired ? "\(name) is retired\n" : "" }
+        let answer = try node.ask(
+            target,
+            method: "POST",
+            for: RetirementBody.self,
+            waiting: .seconds(4)
+        )
+        let ended: String = answer.body.hostnames.map { "; no longer served: \($0.inWords)" } ?? ""
+        session.show(answer.bytes) { answer.body.retired ? "\(name) is retired\(ended)\n" : "" }
+        if let silent = answer.body.notKnown {
+            session.console.complain(
+                "\(silent.inWords) did not reply, and may still serve \(name); try again later"
+            )
+            return .partly
+        }
         guard !answer.body.retired else { return .done }
         session.console.complain(
-            "this node misses no instance of \(name); stop or remove its instances first, and ask "
-                + "the node that pingctl status then names"
+            "this node misses no instance of \(name), and no site of it has ended; stop or remove "
+                + "its instances first, and ask the node that pingctl status then names"
         )
         return .no
     }

@@ -12,6 +12,16 @@ struct InstanceOptions: ParsableArguments {
     var replace: Bool = false
 
     @Option(
+        name: .customLong("publish"),
+        help: ArgumentHelp(
+            "Have the gateways serve it under this hostname, until pingctl services retire; "
+                + "repeatable. Their public-domain must allow it.",
+            valueName: "host"
+        )
+    )
+    var hostLists: [String] = []
+
+    @Option(
         help: ArgumentHelp(
             "Its share of the requests, relative to other instances; 1 to 10000. (default: 100)",
             valueName: "number"
@@ -76,8 +86,16 @@ struct InstanceOptions: ParsableArguments {
     var checkStatus: String?
 
     private var tags: [String] { tagLists.flatMap { $0.split(separator: ",") }.map(String.init) }
+    private var hostnames: [String] {
+        hostLists.flatMap { $0.parts(separatedBy: ",") }.map(HostName.canonical)
+    }
 
     func validate() throws {
+        guard hostnames.count <= ServiceOffer.hostnameLimit,
+            hostnames.allSatisfy(ServiceOffer.isHostname)
+        else {
+            throw ValidationError("--publish takes \(ServiceOffer.hostnameRule)")
+        }
         if let weight, !ServiceOffer.weights.contains(weight) {
             throw ValidationError("--weight must be 1 to \(ServiceOffer.weights.upperBound)")
         }
@@ -103,6 +121,7 @@ struct InstanceOptions: ParsableArguments {
             json.member("fallback", fallback)
             json.member("weight", weight)
             if !tags.isEmpty { json.member("tags", tags) }
+            if !hostnames.isEmpty { json.member("publish", hostnames) }
             json.member("connections", connections)
             json.member("ttl", ttl?.text)
             if replacing { json.member("replace", true) }

@@ -32,6 +32,7 @@ struct RunInstanceCommand: ClientCommand {
 
             EXAMPLES
               pingctl run --service api -- gunicorn --bind 127.0.0.1:{port} app:app
+              pingctl run --service blog --publish blog.example.com -- ./server
               pingctl run --service api --replace -- uvicorn app:app --port {port}
               pingctl run --service api --weight 5 --tag canary --check /up -- ./server
             """

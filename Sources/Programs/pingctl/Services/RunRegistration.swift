@@ -126,6 +126,7 @@ struct RunRegistration {
             hasReplaced: options.instance.replace && !mustReplace
         )
         let answer = try node.register(name, body, wait: .zero)
+        for note in answer.body.notes ?? [] { console.complain(note) }
         // After an error, the response 201 may have been lost.
         if answer.status == 201 || registeredAt == nil || trouble != nil {
             isOutOfOrder = registeredAt != nil

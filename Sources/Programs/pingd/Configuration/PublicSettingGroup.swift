@@ -25,6 +25,12 @@ enum PublicSettingGroup: SettingGroup {
                     + "example.com/api=api, *.example.com=web, or *=web for all other hosts; "
                     + "repeatable."
             ),
+        Setting("public-domain", \.published.domains, .each("domain", ServiceSettingGroup.domain))
+            .reloadable
+            .help(
+                "Serve the hostnames that services announce, if they are this domain or lie below "
+                    + "it; repeatable. (default: none)"
+            ),
         Setting("public-redirect", \.published.redirects, SiteOptions.redirects).reloadable
             .help(
                 "Redirect a host to another, with the same path and query: "
@@ -232,7 +238,7 @@ extension Configuration {
         if publicListeners.isEmpty {
             let names: [String] = [
                 "publish", "public-cert", "public-ready-path", "public-redirect", "public-page",
-                "public-maintenance", "public-proxy-protocol",
+                "public-maintenance", "public-proxy-protocol", "public-domain",
             ]
             guard let name = names.first(where: { given[$0] != nil }) else { return }
             throw refusal(of: [name], "works only with --public-listen", nextStep: "add that")

@@ -106,7 +106,7 @@ struct ServiceOptions: Sendable {
             let time: SettingKind<Duration> = .time(InstanceOption.times)
             var value: String = option.isTime ? try time.read(SettingNode(text), all).text : text
             if let scope, let earlier = values[scope] {
-                guard [.tags, .checkStatus].contains(option) else {
+                guard [.tags, .publish, .checkStatus].contains(option) else {
                     throw .twice("the service \(scope)")
                 }
                 value = earlier + "," + value

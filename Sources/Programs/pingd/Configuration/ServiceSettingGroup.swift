@@ -25,6 +25,11 @@ enum ServiceSettingGroup: SettingGroup {
                     + "(default: 100)"
             ),
         Setting(.tags, "name=tags").help("Tags of an instance, like api=v2,ssd; repeatable."),
+        Setting(.publish, "name=hosts")
+            .help(
+                "Hostnames that gateways serve for a service if their --public-domain allows it, "
+                    + "like blog=blog.example.com; repeatable."
+            ),
         Setting(.connections, "name=n")
             .help(
                 "Most connections to an instance; further requests wait. Repeatable. "
@@ -152,7 +157,9 @@ enum ServiceSettingGroup: SettingGroup {
     }
 
     static func domain(_ text: String) throws(SettingError) -> String {
-        if HostName.isValid(text), !text.hasPrefix(".") { return HostName.canonical(text) }
+        if HostName.isValid(text), !text.hasPrefix("."), !text.contains("..") {
+            return HostName.canonical(text)
+        }
         throw .invalid(text, "a domain", like: "apps.example.com")
     }
 }

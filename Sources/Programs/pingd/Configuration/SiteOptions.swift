@@ -114,9 +114,7 @@ extension Configuration {
             ("public-page", published.pages.byHost.keys.compactMap(\.self)),
         ]
         for (setting, hosts) in hosts {
-            guard let host = hosts.filter({ published.publishedName(of: $0) == nil }).min() else {
-                continue
-            }
+            guard let host = hosts.filter({ !published.mayServe($0) }).min() else { continue }
             throw refusal(
                 of: [setting],
                 "\(host) is not published",
@@ -127,7 +125,7 @@ extension Configuration {
             published.publications.map(\.service) + published.logins.map(\.service)
         )
         for (service, kind) in published.stickiness.sorted(by: { $0.key < $1.key })
-        where !asked.contains(service) {
+        where !asked.contains(service) && published.domains.isEmpty {
             guard forwards.contains(where: { $0.service == service }) else {
                 throw refusal(
                     of: ["service-sticky"],

@@ -37,7 +37,7 @@ extension Configuration {
             case .ofSite(hosts: nil): hosts.formUnion(uncovered)
             case .ofSite(let names?):
                 hosts.formUnion(uncovered.filter { names.contains(Publication.wildcard(of: $0)) })
-                hosts.formUnion(names.filter { published.publishedName(of: $0) != nil })
+                hosts.formUnion(names.filter(published.mayServe))
             case .withoutCertificate: hosts.formUnion(uncovered.filter(entry.isNamed(after:)))
             case .unknownLayout, .stray, .emptyFolder: break
             }

@@ -100,6 +100,14 @@ extension Daemon {
         do { return try await InstanceStore(journal) } catch { throw StartFailure(error) }
     }
 
+    /// Reads which services had announced which hostnames before a restart.
+    func openClaims() throws(StartFailure) -> ClaimFile? {
+        guard let path = configuration.dataDirectory.map({ $0 + "/hostnames" }) else { return nil }
+        do { return try ClaimFile(at: path, logger: logger) } catch {
+            throw .configuration("cannot read \(path): \(error)", nextStep: "restore or delete it")
+        }
+    }
+
     /// Makes the history of members, which goes on in the journal if there is one.
     func makeHistory(_ journal: JournalStore?) async throws(StartFailure) -> MemberHistory {
         let retention = configuration.gateway.retention

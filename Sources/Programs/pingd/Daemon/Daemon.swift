@@ -95,6 +95,7 @@ struct Daemon: Sendable {
         parts.history = try await makeHistory(journal)
         parts.traffic.proxy = configuration.proxy
         parts.traffic.instances = try await makeInstanceStore(journal)
+        parts.traffic.claims = try openClaims()
         parts.traffic.hasServiceRules = !configuration.services.rules.isEmpty
         parts.jobTag = configuration.jobTag
         parts.traffic.accessLog = accessLog.log

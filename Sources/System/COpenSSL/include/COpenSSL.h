@@ -223,6 +223,8 @@ const char *_Nullable copenssl_stream_problem(copenssl_stream *stream);
 /// The name that the client has asked for, if the last call of this thread for the stream has
 /// failed by its alert about the certificate. The name lives as long as the stream.
 const char *_Nullable copenssl_refused_host(copenssl_stream *stream);
+/// The name that the client has asked for; NULL if it has named none.
+const char *_Nullable copenssl_asked_host(copenssl_stream *stream);
 /// Writes the next common name of the peer's certificate in UTF-8, and moves `place`, which begins
 /// at -1. Returns its length; 0 if it cannot be read or does not fit, and -1 behind the last.
 long copenssl_peer_name(copenssl_stream *stream, int *place, char *name, size_t room);

@@ -17,6 +17,8 @@ package final class MemberServices: Sendable {
     package let isAwaited: Bool
     /// What the member offered before its restart, and has not offered again; `nil` if nothing.
     let outstanding: OutstandingOffers?
+    /// The instances that have hostnames.
+    let announcing: [ServiceOffer]
     private let isLocal: Bool
     private let own: [ServiceOffer]?
 
@@ -38,6 +40,7 @@ package final class MemberServices: Sendable {
                 tag: member.parsedTags[.services] ?? "",
                 record: held.record
             )
+        announcing = known.services.values.joined().filter { !$0.hostnames.isEmpty }
         isAwaited =
             known.isBehind && member.isPresent && member.hasLanes && records.fetches
             && held.fault == nil

@@ -112,7 +112,7 @@ package final class ServiceCatalog: Sendable {
     package let fetchesRecords: Bool
     let members: NameMap<MemberServices>
     /// Set for good once the node has fetched the records that it found when it joined.
-    let hasCaughtUp: Bool
+    package let hasCaughtUp: Bool
     private let index: ServiceIndex
     private let behindByName: NameMap<MemberServices>
     /// The members that have `MemberServices.outstanding`.
@@ -172,6 +172,22 @@ package final class ServiceCatalog: Sendable {
 
     /// All services, by name.
     package var services: [Service] { index.names.sorted().compactMap { index[$0] } }
+
+    /// The hostnames that the instances of living members announce, each once; the oldest first.
+    package var hostnames: [HostnameClaims.Claim] {
+        Self.hostnames(of: members.values.filter(\.member.isPresent).flatMap(\.announcing))
+    }
+
+    package func hostnames(of member: String) -> [HostnameClaims.Claim] {
+        Self.hostnames(of: members[MemberName(member)]?.announcing ?? [])
+    }
+
+    private static func hostnames(of offers: [ServiceOffer]) -> [HostnameClaims.Claim] {
+        var seen: Set<HostnameClaims.Claim> = []
+        return offers.sorted { ($0.sinceUnixSeconds, $0.name) < ($1.sinceUnixSeconds, $1.name) }
+            .flatMap { offer in offer.hostnames.map { HostnameClaims.Claim($0, by: offer.name) } }
+            .filter { seen.insert($0).inserted }
+    }
 
     /// `nil` if no member is known to have the service.
     package subscript(name: ServiceName) -> Service? { index[name] }

@@ -54,6 +54,7 @@ package final class SelfCheckTimer: Sendable {
         }
         selfCheck.queues.whenDiskIsTroubled { [weak self] in self?.checkSoon() }
         selfCheck.tokens.whenPersisting { [weak self] in self?.checkSoon() }
+        selfCheck.traffic.whenSitesChange { [weak self] in self?.checkSoon() }
         // Requests can fail and recover between two self-checks.
         Task { [weak self, onsets = selfCheck.traffic.onsets] in
             for await _ in onsets {

@@ -69,7 +69,12 @@ package struct CertificateTable: Sendable {
     /// Takes the settings of the start or a reload, and returns the hosts whose files to `restore`.
     ///
     /// The `covered` hosts have a certificate in a file, and get no order.
-    package mutating func adopt(authority next: String, ordered: Set<String>, covered: Set<String>)
+    package mutating func adopt(
+        authority next: String,
+        ordered: Set<String>,
+        covered: Set<String>,
+        isReload: Bool = true
+    )
         -> [String]
     {
         // The copies may be about the former CA.
@@ -83,7 +88,7 @@ package struct CertificateTable: Sendable {
             hosts[host] = nil
         }
         var added: [String] = []
-        for host in ordered.union(covered).sorted() {
+        for host in ordered.union(covered).sorted() where isReload || hosts[host] == nil {
             if hosts[host] == nil {
                 hosts[host] = HostState(at: next, wantedSince: now.steady)
                 hosts[host]?.isOrdered = false

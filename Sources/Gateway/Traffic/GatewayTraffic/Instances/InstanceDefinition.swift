@@ -16,6 +16,7 @@ package struct InstanceDefinition: Equatable, Sendable {
     package let speaksHTTP: Bool
     var weight: Int = ServiceOffer.standardWeight
     var tags: [String] = []
+    var hostnames: [String] = []
     /// Most connections to the application; `nil` for no limit of its own.
     var connections: Int?
     var check = CheckDefinition()
@@ -93,6 +94,9 @@ package struct InstanceDefinition: Equatable, Sendable {
         if folder == nil, fallback != nil {
             return (.fallback, "is not a folder; only a file: address can have a fallback")
         }
+        if !hostnames.isEmpty, !speaksHTTP {
+            return (.publish, "has a tcp:// address, which no site can lead to")
+        }
         if check.path != nil, check.command != nil {
             return (.checkCommand, "is checked by a request and by a command; remove one")
         }
@@ -119,6 +123,7 @@ package struct InstanceDefinition: Equatable, Sendable {
         offer.id = isAlone && id == .standard ? nil : id
         offer.weight = weight
         offer.tags = tags
+        offer.hostnames = hostnames
         return offer
     }
 
@@ -161,7 +166,7 @@ package struct DefinitionError: Error, Equatable {
 
 /// An option of an instance; the raw value is its field in a registration.
 package enum InstanceOption: String, CaseIterable, Sendable {
-    case weight, tags, connections, fallback
+    case weight, tags, publish, connections, fallback
     case check, checkHost, checkStatus, checkTimeout, checkInterval, checkCommand
 
     package static let times: ClosedRange<Duration> = .milliseconds(10) ... .seconds(3_600)
@@ -174,6 +179,7 @@ package enum InstanceOption: String, CaseIterable, Sendable {
         case .weight: definition.weight = try Self.number(text, in: ServiceOffer.weights)
         case .connections: definition.connections = try Self.number(text, in: 1...65_535)
         case .tags: definition.tags = try Self.tags(Self.items(text))
+        case .publish: definition.hostnames = try Self.hostnames(Self.items(text))
         case .check: (definition.check.address, definition.check.path) = try Self.target(text)
         case .checkStatus: definition.check.statuses = try Self.statuses(text)
         case .checkTimeout: definition.check.timeout = try Self.time(text)
@@ -204,6 +210,15 @@ package enum InstanceOption: String, CaseIterable, Sendable {
             )
         }
         return tags
+    }
+
+    static func hostnames(_ texts: [String]) throws(DefinitionError) -> [String] {
+        let names: [String] = Set(texts.map(HostName.canonical)).sorted()
+        guard names.count <= ServiceOffer.hostnameLimit, names.allSatisfy(ServiceOffer.isHostname)
+        else {
+            throw DefinitionError("is not valid; use \(ServiceOffer.hostnameRule)")
+        }
+        return names
     }
 
     private static func items(_ text: String) -> [String] {

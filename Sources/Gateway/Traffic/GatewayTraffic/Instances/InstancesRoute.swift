@@ -10,9 +10,10 @@ import Reactor
 import ServiceRouting
 
 /// `/services/{name}/instances/{id}`: shows, registers and removes one instance of this node.
-struct InstancesRoute: Sendable {
+struct InstancesRoute: NodeFeature {
     let roster: Roster
     let services: LocalServices
+    let gateways: SiteSurvey
 
     func add(to router: inout Router) {
         router.on(.get, "/services/{name}/instances/{id}", for: .read, respond: show)
@@ -35,19 +36,44 @@ struct InstancesRoute: Sendable {
         guard !settings.registrable.isEmpty else {
             throw .notRegistrable("start pingd with --service-register, such as 127.0.0.1/32")
         }
-        let isNew: Bool = try services.register(
-            Registration(request.body, of: name, defaults: settings.defaults)
+        let registration = try Registration(request.body, of: name, defaults: settings.defaults)
+        // Only new hostnames are judged, so that a gateway's reload cannot stop a renewal.
+        let known = Set<String>(
+            services.table.instances(of: name.service).flatMap(\.latest.definition.hostnames)
         )
-        return .task(.instances(after: timeout)) { () async throws(Problem) in
-            let isStored: Bool? = await services.store?.flush(within: Deadline.storeTimeout)
-            if timeout > .zero {
-                await services.wait(atMost: timeout) {
-                    $0.isSettled(name) || $0[name]?.state ?? .draining == .draining
-                }
-                if services.table.isSettled(name) { await services.announcer.awaitGossip() }
+        let claims: [HostnameClaims.Claim] = registration.definition.hostnames
+            .filter { !known.contains($0) }.map { .init($0, by: name.service) }
+        guard !claims.isEmpty else {
+            let isNew: Bool = try services.register(registration)
+            return .task(.instances(after: timeout)) { () async throws(Problem) in
+                try await response(about: name, isNew: isNew, within: timeout)
             }
-            return Response(isNew ? .created : .ok, json: try body(of: name, isStored: isStored))
         }
+        return .task(.instances(after: timeout + .seconds(1))) { () async throws(Problem) in
+            let notes: [String] = try await gateways.review().notes(on: claims)
+            let isNew: Bool = try services.register(registration)
+            return try await response(about: name, isNew: isNew, notes: notes, within: timeout)
+        }
+    }
+
+    private func response(
+        about name: InstanceName,
+        isNew: Bool,
+        notes: [String] = [],
+        within timeout: Duration
+    )
+        async throws(Problem) -> Response
+    {
+        let isStored: Bool? = await services.store?.flush(within: Deadline.storeTimeout)
+        if timeout > .zero {
+            await services.wait(atMost: timeout) {
+                $0.isSettled(name) || $0[name]?.state ?? .draining == .draining
+            }
+            if services.table.isSettled(name) { await services.announcer.awaitGossip() }
+        }
+        var body: OwnInstanceBody = try body(of: name, isStored: isStored)
+        body.notes = notes.isEmpty ? nil : notes
+        return Response(isNew ? .created : .ok, json: body)
     }
 
     private func remove(_ request: Request) throws(Problem) -> Handling {

@@ -113,7 +113,6 @@ final class LocalServices: NodeFeature {
 
     func add(to router: inout Router) {
         DrainRoute(roster: roster, services: self).add(to: &router)
-        InstancesRoute(roster: roster, services: self).add(to: &router)
     }
 
     func add(to methods: inout PeerMethods) {

@@ -30,7 +30,7 @@ struct Registration: Sendable {
         guard body.count <= Self.limitBytes else { throw .payloadTooLarge(limit: Self.limitBytes) }
         var reader = try JSONBodyReader(body)
         var address: String? = nil
-        var tags: [String] = []
+        var (tags, hostnames): ([String], [String]) = ([], [])
         var options: [InstanceOption: String] = defaults
         while let field = try reader.nextName(optional: Self.fields.filter { $0 != "address" }) {
             switch (field, InstanceOption(rawValue: field)) {
@@ -47,6 +47,8 @@ struct Registration: Sendable {
                 )
             case (_, .checkCommand): throw .notRegistrable("only the settings can name a command")
             case (_, .tags): tags = try reader.strings(field, of: "an array of tags", ifEmpty: nil)
+            case (_, .publish):
+                hostnames = try reader.strings(field, of: "an array of hostnames", ifEmpty: nil)
             case (_, .check): options[.check] = Self.withoutLocalhost(try reader.string(field))
             case (_, let option?) where option == .weight || option == .connections:
                 options[option] = "\(try reader.unsigned(field))"
@@ -61,7 +63,7 @@ struct Registration: Sendable {
             )
         }
         self.body = body
-        definition = try Self.definition(name, at: address, tags, options)
+        definition = try Self.definition(name, at: address, tags, hostnames, options)
     }
 
     /// Reads the field or the parameter `endStreams`.
@@ -73,6 +75,7 @@ struct Registration: Sendable {
         _ name: InstanceName,
         at address: String,
         _ tags: [String],
+        _ hostnames: [String],
         _ options: [InstanceOption: String]
     ) throws(Problem) -> InstanceDefinition {
         var field: String = "address"
@@ -82,6 +85,8 @@ struct Registration: Sendable {
             field = "tags"
             definition.id = name.id
             definition.tags = try InstanceOption.tags(tags)
+            field = "publish"
+            definition.hostnames = try InstanceOption.hostnames(hostnames)
             for option in InstanceOption.allCases {
                 field = option.rawValue
                 if let text = options[option] { try option.set(text, in: &definition) }

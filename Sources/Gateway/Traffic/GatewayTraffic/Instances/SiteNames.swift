@@ -26,6 +26,10 @@ final class SiteNames: Sendable {
     func hosts(for instance: InstanceDefinition) -> [String] {
         guard instance.check.host == nil, instance.check.address == nil, !instance.address.isSecure
         else { return [] }
-        return byService.withLock { $0[instance.name.text] ?? [] }
+        // No gateway publishes a new service's own hostnames yet at its first check.
+        let published: [String] = byService.withLock { $0[instance.name.text] ?? [] }
+        let all: [String] =
+            instance.hostnames + published.filter { !instance.hostnames.contains($0) }
+        return Array(all.prefix(Self.limit))
     }
 }

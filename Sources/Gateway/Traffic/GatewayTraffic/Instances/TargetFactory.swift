@@ -56,7 +56,11 @@ struct TargetFactory: Sendable {
         for (index, replica) in target.replicas.enumerated() where hasOtherBackend {
             target.replicas[index].application = try application(definition, slot: replica.slot)
         }
-        if hasOtherBackend || former.check != definition.check { try recheck(&target) }
+        if hasOtherBackend || former.check != definition.check
+            || former.hostnames != definition.hostnames
+        {
+            try recheck(&target)
+        }
     }
 
     /// Gives a target one replica for each server that its host name has now.

@@ -22,6 +22,8 @@ final class PublicRoute: Sendable {
         let sites: SiteTable
         let list: SiteList
         let flaws: [SiteFault]
+        /// See `SiteRuleCheck.awaited`.
+        let awaited: [SiteFault]
         /// The services that are published.
         let services: Set<ServiceName>
         /// For the visitors of hosts that are not served.
@@ -32,7 +34,9 @@ final class PublicRoute: Sendable {
         init(_ settings: PublicSettings, _ proxy: RequestProxy, after former: SiteTable? = nil) {
             self.former = former
             self.settings = settings
-            let all: [SiteFault] = SiteRuleCheck(settings).flaws
+            let check = SiteRuleCheck(settings)
+            let all: [SiteFault] = check.flaws
+            awaited = check.awaited.reported
             var served: PublicSettings = settings
             served.closedWays = Dictionary(grouping: Set(all.compactMap(\.way)), by: \.place.host)
             sites = SiteTable(served, .init(route: proxy.traffic.route, tally: proxy.monitor.tally))
@@ -50,7 +54,7 @@ final class PublicRoute: Sendable {
             self.settings = settings
             self.sites = sites
             self.list = list
-            flaws = rules.flaws
+            (flaws, awaited) = (rules.flaws, rules.awaited)
             services = rules.services
             strangers = rules.strangers
             former = rules.sites
@@ -67,6 +71,7 @@ final class PublicRoute: Sendable {
 
     let proxy: RequestProxy
     let challenges = ChallengeRoute()
+    let missing = MissingSites()
     let systemTrust = CertificateTrust(named: nil)
     private let monitor: RequestMonitor
     private let visitors: VisitorQuota
@@ -116,6 +121,7 @@ final class PublicRoute: Sendable {
         let watch: RuleWatch = rules.sites.watch
         return facts(watch.openGuards(in: rules.settings, at: now) + rules.flaws, isLockout: false)
             + facts(watch.closedLogins(in: rules.settings, at: now), isLockout: true)
+            + rules.awaited.map { .init(.other, at: $0.place.text, $0.problem, remedy: $0.remedy) }
     }
 
     func sendsProxyHeader(_ peer: SocketAddress) -> Bool {
@@ -126,9 +132,20 @@ final class PublicRoute: Sendable {
 
     /// Counts a visitor whose connection has ended before it could send a request.
     func note(_ failure: ArrivalFailure, of client: SocketAddress) {
-        guard case .certificateRefused(let host) = failure else {
-            return monitor.noteUnserved(client, of: nil, for: .proxyHeader)
+        switch failure {
+        case .noProxyHeader: monitor.noteUnserved(client, of: nil, for: .proxyHeader)
+        case .nameUnknown(let host): missing.note(host, at: MonotonicClock.now)
+        case .certificateRefused(let host): noteRefusal(at: host, by: client)
         }
+    }
+
+    /// The sites of other gateways for which clients have asked here in vain, with such a gateway.
+    var missingSites: [String: String] {
+        let sites: SiteTable = rules.withLock { $0 }.sites
+        return missing.recent(at: MonotonicClock.now) { sites.site(at: $0) != nil }
+    }
+
+    private func noteRefusal(at host: String, by client: SocketAddress) {
         let rules: Rules = rules.withLock { $0 }
         // The certificate of another host is rightly refused.
         guard let (name, site) = rules.sites.site(at: host),
@@ -240,6 +257,7 @@ final class PublicRoute: Sendable {
             return reply
         }
         guard let (host, site) = rules.sites.site(of: request.head.fields) else {
+            missing.note(SiteTable.host(of: request.fields[.host] ?? ""), at: MonotonicClock.now)
             // A browser reuses a connection for each host of its certificate, until it gets 421.
             let status: HTTPStatus = request.isHTTP2 ? HTTPStatus(421) : .notFound
             return gate.answer(request, nil, rules.strangers, .bare(status), error: "not-found")

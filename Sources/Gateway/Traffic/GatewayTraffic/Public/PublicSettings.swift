@@ -24,6 +24,11 @@ package struct PublicSettings: Sendable {
     package var publications: [Publication] = [] {
         didSet { publicationsByHost = Dictionary(grouping: publications, by: \.host) }
     }
+    /// The domains within which services may announce hostnames.
+    package var domains: [String] = []
+    /// Those hostnames, and the ones among them that are in `publications`.
+    var claims = HostnameClaims()
+    var announcedHosts: Set<String> = []
     /// The setting `site`.
     package var rules: [SitePlace: SiteRule] = [:] {
         didSet { rulesByHost = Dictionary(grouping: rules.map { ($0, $1) }, by: \.place.host) }
@@ -76,7 +81,8 @@ package struct PublicSettings: Sendable {
     package func requiresTLS(_ host: String) -> Bool {
         certificates.cover(host) || hostsAwaitingCertificate.contains(host)
             || !hostsAwaitingCertificate.isEmpty
-                && publishedName(of: host).map(hostsAwaitingCertificate.contains) == true
+                && [publishedName(of: host) ?? host, Publication.wildcard(of: host)]
+                    .contains(where: hostsAwaitingCertificate.contains)
     }
 
     /// Whether a CA is asked for the certificate of `host`, unless a file has it.

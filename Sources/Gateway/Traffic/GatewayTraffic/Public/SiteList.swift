@@ -27,10 +27,14 @@ struct SiteList: Sendable {
     private var logins: [String: Set<String>] = [:]
     /// Some of the names that each service gets as `Host`.
     private(set) var hostsByService: [String: [String]] = [:]
+    /// The domains within which services may announce hostnames, and the claims to those.
+    private var domains: [String] = []
+    private(set) var claims = HostnameClaims()
     /// The digest of `text`; `nil` without sites.
     private(set) var tag: String?
 
     init(_ settings: PublicSettings) {
+        (domains, claims) = (settings.domains.sorted(), settings.claims)
         for host in settings.redirects.keys { routes[host] = [:] }
         for host in settings.answeredHosts where settings.servingName(of: host) == nil {
             routes[host] = [:]
@@ -90,7 +94,9 @@ struct SiteList: Sendable {
     /// Ignores the lines and words that a later release adds.
     init(text: [UInt8]) {
         var names: Set<String>?
-        for line in String(decoding: text, as: UTF8.self).split(separator: "\n") {
+        let lines = String(decoding: text, as: UTF8.self)
+        claims = HostnameClaims(text: lines)
+        for line in lines.split(separator: "\n") {
             let words: [String] = line.split(separator: " ").map(String.init)
             switch (words.first, words.count) {
             case ("site", 4...):
@@ -105,6 +111,7 @@ struct SiteList: Sendable {
                 policies[host, default: [:]][String(words[1].dropFirst(host.count))] =
                     Dictionary(pairs.filter { SiteRuleKey(rawValue: $0.0) != nil }) { $1 }
             case ("redirect", 2...): routes[words[1]] = [:]
+            case ("domains", _): domains = Array(words.dropFirst())
             case ("guarded", _): guarded = Set(words.dropFirst())
             case ("login", 3...): logins[words[1]] = Set(words.dropFirst(2))
             case ("tls", _): names = Set(words.dropFirst())
@@ -116,7 +123,16 @@ struct SiteList: Sendable {
         findHosts()
     }
 
-    var isEmpty: Bool { routes.isEmpty }
+    var isEmpty: Bool { routes.isEmpty && domains.isEmpty }
+    /// The hosts and wildcards that are published, redirected or answered.
+    var hosts: [String] { routes.keys.filter { $0 != Publication.anyHost } }
+
+    /// Whether the gateway allows the hostname, or publishes it for this service anyway.
+    func takes(_ claim: HostnameClaims.Claim) -> Bool {
+        domains.contains { HostName.lies(claim.host, in: $0) }
+            || routes(of: claim.host)?[""]?.service == claim.service.text
+    }
+
     /// The services of each host or wildcard.
     var services: [String: [String]] {
         routes.reduce(into: [:]) {
@@ -139,6 +155,9 @@ struct SiteList: Sendable {
         lines += logins.map { (["login", $0] + $1.sorted()).joined(separator: " ") }
         if !guarded.isEmpty {
             lines.append((["guarded"] + guarded.sorted()).joined(separator: " "))
+        }
+        if !domains.isEmpty {
+            lines += [(["domains"] + domains).joined(separator: " ")] + claims.lines
         }
         if let certified { lines.append((["tls"] + certified.sorted()).joined(separator: " ")) }
         return lines.sorted().map { $0 + "\n" }.joined()

@@ -22,12 +22,14 @@ final class ExpectedServices: NodeFeature {
 
     private let roster: Roster
     private let sites: PublicRoute
+    private let gateways: SiteSurvey
     private let forwarder: Forwarder
     private let services: LocalServices
     /// Since when the settings have named each service.
     private let named = Mutex<[ServiceName: Instant]>([:])
 
-    init(sites: PublicRoute, forwarder: Forwarder) {
+    init(sites: PublicRoute, gateways: SiteSurvey, forwarder: Forwarder) {
+        self.gateways = gateways
         self.sites = sites
         self.forwarder = forwarder
         roster = forwarder.access.roster
@@ -35,18 +37,29 @@ final class ExpectedServices: NodeFeature {
     }
 
     func add(to router: inout Router) {
-        router.on(.post, "/services/{name}/retire", for: .operate, respond: retire)
+        router.on(.post, "/services/{name}/retire", for: .operate, handle: retire)
     }
 
-    private func retire(_ request: Request) throws(Problem) -> Response {
+    private func retire(_ request: Request) throws(Problem) -> Handling {
         try request.query.allow()
         try request.requireNoMembers(of: "a retirement")
         let name = try InstancesRoute.service(in: request)
-        return Response(json: RetirementBody(service: name.text, retired: services.retire(name)))
+        let wasLost: Bool = services.retire(name)
+        return .task(.node(after: .seconds(4))) { [gateways] in
+            let (ended, silent) = await gateways.retire(name)
+            var body = RetirementBody(service: name.text, retired: wasLost || !ended.isEmpty)
+            body.hostnames = ended.isEmpty ? nil : ended
+            body.notKnown = silent.isEmpty ? nil : silent
+            return Response(json: body)
+        }
     }
 
     /// Whether this node has sites or forwards.
-    var hasUsers: Bool { !sites.given.publications.isEmpty || !forwarder.forwards.isEmpty }
+    var hasUsers: Bool {
+        let settings: PublicSettings = sites.given
+        return !settings.publications.isEmpty || !settings.domains.isEmpty
+            || !forwarder.forwards.isEmpty
+    }
 
     /// One for each service that is expected, or has an instance here; sorted by name.
     var all: [ServiceExpectation] {
@@ -91,6 +104,7 @@ final class ExpectedServices: NodeFeature {
                     expectation.forwards.append(user)
                 } else {
                     expectation.sites.append(user)
+                    if settings.announcedHosts.contains(user) { expectation.isAnnounced = true }
                 }
                 expectation.hasOtherKind = catalog.has(service) == true
                 expectation.isNew = now < (since[service] ?? now) + Self.startTime

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ServiceRouting
+import TextForms
 
 /// Finds a second way to a path of an application that lacks a guard of the first.
 ///
@@ -19,6 +20,16 @@ struct GuardBypass {
         var inner: String { String(path.dropFirst(policy.strippedPrefix?.count ?? 0)) }
         var isOfAnyHost: Bool { publication.host == Publication.anyHost }
         var isStripped: Bool { policy.strippedPrefix != nil }
+
+        /// Whether the other way has a guard, and no rule of this host says what this one has.
+        func lacksGuard(_ key: SiteRuleKey, of other: Way) -> Bool {
+            guard let wanted = other.policy.guards[key], wanted != policy.guards[key] else {
+                return false
+            }
+            guard let own = policy.sources[key], own.host == host else { return true }
+            let stripped: Int = other.policy.strippedPrefix?.count ?? 0
+            return own.prefix.count + stripped < other.policy.sources[key]?.prefix.count ?? 0
+        }
     }
 
     /// An open way to the path of a guarded one.
@@ -74,10 +85,55 @@ struct GuardBypass {
         }
     }
 
-    /// Compares, for each path of each application with a guard, all ways to it.
+    /// The announced hosts that lack a guard which any other way to their service has.
+    ///
+    /// The operator has not chosen these hosts. So no exception holds for them, not even
+    /// `intended`: only a rule that names the host can give it another guard.
+    func leaks(at hosts: Set<String>) -> [String: SiteFault] {
+        var found: [String: SiteFault] = [:]
+        let wildcards = settings.rules.filter { $0.key.host.hasPrefix("*.") }
+        // A wildcard stands for one label, so neither its domain nor a deeper name has its rules.
+        for (place, rule) in wildcards.sorted(by: { $0.key.text < $1.key.text }) {
+            for host in hosts where HostName.lies(host, in: String(place.host.dropFirst(2))) {
+                let sources = SitePolicy.of(host, place.prefix, in: settings).sources
+                for key in SiteRuleKey.allCases
+                where rule.siteGuard(of: key) != nil && sources[key] == nil {
+                    found[host] = Self.leak(host + place.prefix, around: key, of: place)
+                }
+            }
+        }
+        for alike in waysByPath {
+            for open in alike where hosts.contains(open.host) && open.policy.answer == nil {
+                for guarded in alike {
+                    for key in SiteRuleKey.allCases where open.lacksGuard(key, of: guarded) {
+                        guard let place = guarded.policy.sources[key] else { continue }
+                        found[open.host] = Self.leak(open.text, around: key, of: place)
+                    }
+                }
+            }
+        }
+        return found
+    }
+
+    private static func leak(_ way: String, around key: SiteRuleKey, of place: SitePlace)
+        -> SiteFault
+    {
+        SiteFault(
+            place: place,
+            key: key,
+            problem: "\(way) would lead around the key \(key.rawValue) of \(place.text)",
+            remedy: "give \"\(way)\" its own \(key.rawValue) in site"
+        )
+    }
+
     private func faults(_ search: Search) -> [SiteFault] {
+        waysByPath.flatMap { faults(among: $0, search) }
+    }
+
+    /// For each path of each application with a guard, all ways to it.
+    private var waysByPath: [[Way]] {
         guard settings.rules.values.contains(where: \.canGuardOrOpen) else { return [] }
-        var found: [SiteFault] = []
+        var found: [[Way]] = []
         let byService = Dictionary(grouping: ways, by: \.publication.service)
         for (service, ways) in byService.sorted(by: { $0.key < $1.key })
         where ways.contains(where: \.policy.isGuarded) {
@@ -87,8 +143,9 @@ struct GuardBypass {
                     entrances
                     .filter { ProxyPath.isBelow(inner + "/", $0.inner) }
                     .compactMap { way($0.host, ($0.policy.strippedPrefix ?? "") + inner) }
-                    .filter { $0.publication.service == service && $0.inner == inner }
-                found += faults(among: alike, search)
+                found.append(
+                    alike.filter { $0.publication.service == service && $0.inner == inner }
+                )
             }
         }
         return found

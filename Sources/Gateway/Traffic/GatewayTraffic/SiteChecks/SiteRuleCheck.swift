@@ -34,6 +34,23 @@ package struct SiteRuleCheck {
         GuardBypass(settings).closed + rules.flatMap(openIndexes) + rules.compactMap(flaw)
     }
 
+    /// The guards of hosts that a service may announce and none has; the host may be mistyped.
+    var awaited: [SiteFault] {
+        rules.compactMap { place, rule in
+            guard !place.host.hasPrefix("*"), settings.takesAnnouncement(of: place.host),
+                let key = SiteRuleKey.allCases.first(where: { rule.siteGuard(of: $0) != nil }),
+                !protectsAnything(key, at: place)
+            else { return nil }
+            return SiteFault(
+                unlessIntended: place,
+                key,
+                in: settings,
+                "the key \(key.rawValue) of \(place.text) guards nothing yet",
+                remedy: "correct the host, unless a service is going to announce it"
+            )
+        }
+    }
+
     /// The first flaw of a guard that the `running` settings do not have.
     package func newFlawOfGuard(beside running: PublicSettings) -> SiteFault? {
         let found: [SiteFault] = flaws.filter(\.key.isOfGuard)
@@ -43,8 +60,9 @@ package struct SiteRuleCheck {
         return found.first { !($0.way.map(ways.contains) ?? idle.contains($0)) }
     }
 
-    /// Whether a rule applies to anything that is published, redirected or answered.
+    /// Whether a rule applies to anything that is served, or that a service may announce.
     package func serves(_ place: SitePlace) -> Bool {
+        if settings.takesAnnouncement(of: place.host) { return true }
         let hosts: [String] = hosts(of: place)
         let isServed: Bool = hosts.contains { host in
             settings.servingName(of: host).flatMap { settings.redirects[$0] } != nil
@@ -106,7 +124,7 @@ package struct SiteRuleCheck {
         let idle: SiteRuleKey? = SiteRuleKey.allCases.first {
             rule.siteGuard(of: $0) != nil && !protectsAnything($0, at: place)
         }
-        if let idle {
+        if let idle, !settings.takesAnnouncement(of: place.host) {
             return SiteFault(
                 unlessIntended: place,
                 idle,

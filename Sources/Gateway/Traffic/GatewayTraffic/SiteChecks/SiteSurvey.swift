@@ -6,7 +6,9 @@ import GatewayCluster
 import MemberTraits
 import Memberlist
 import Reactor
+import ServiceRouting
 import Synchronization
+import TextForms
 import Wire
 
 /// Finds out which sites the gateways have, and whether they serve them
@@ -14,9 +16,15 @@ import Wire
 final class SiteSurvey: NodeFeature {
     private typealias Gateway = (member: Member, tag: String)
 
+    /// Ends a service's announced sites at this gateway, and returns their hostnames.
+    struct Retirement: Sendable { let run: @Sendable (ServiceName) async -> [String] }
+
+    /// The body of `pingd.sites` that retires a service, and the first line of its reply.
+    private static let retiring: (request: String, reply: String) = ("retire ", "ended")
     private static let listTimeout: Duration = .seconds(1)
     private static let checkTimeout: Duration = .seconds(2)
 
+    let retirement = Mutex<Retirement?>(nil)
     private let route: PublicRoute
     private let check: SiteCheck
     private let access: NodeAccess
@@ -49,8 +57,64 @@ final class SiteSurvey: NodeFeature {
     /// Answers the method `pingd.sites`.
     func answer(_ body: [UInt8], _: CallRequest) async -> [UInt8] {
         if body == SiteCheck.request { return SiteCheck.reply(check.faults) }
-        let own: SiteList = route.siteList
-        return Array((lists.all[String(decoding: body, as: UTF8.self)] ?? own).text.utf8)
+        let request = String(decoding: body, as: UTF8.self)
+        if request.hasPrefix(Self.retiring.request),
+            let service = ServiceName(request.dropFirst(Self.retiring.request.count))
+        {
+            let ended: [String] = await retirement.withLock { $0 }?.run(service) ?? []
+            return Array(([Self.retiring.reply] + ended).joined(separator: "\n").utf8)
+        }
+        return Array((lists.all[request] ?? route.siteList).text.utf8)
+    }
+
+    /// Ends a service's announced sites at all gateways.
+    ///
+    /// Those that are away learn it from the others. `silent` has them if no other knew the sites.
+    func retire(_ service: ServiceName) async -> (ended: [String], silent: [String]) {
+        let others: [Gateway] = gateways(in: access.roster.soFar.snapshot)
+        let known: [String: SiteList] = await lists(of: others)
+        var ended = Set<String>(await retirement.withLock { $0 }?.run(service) ?? [])
+        let replies: [String: CallResult] = await access.callEach(
+            .sites,
+            of: others.map(\.member).filter(\.isPresent).map(\.name),
+            body: Array((Self.retiring.request + service.text).utf8),
+            within: Self.checkTimeout
+        )
+        var silent: [Gateway] = []
+        var claims: HostnameClaims = route.siteList.claims
+        for gateway in others {
+            known[gateway.tag].map { claims.merge($0.claims) }
+            guard case .success(let reply)? = replies[gateway.member.name] else {
+                silent.append(gateway)
+                continue
+            }
+            let lines: [String] = String(decoding: reply, as: UTF8.self).textLines
+            if lines.first == Self.retiring.reply { ended.formUnion(lines.dropFirst()) }
+        }
+        let left = Set(claims.owners.filter { $0.service == service && !ended.contains($0.host) })
+            .subtracting(access.roster.servicesSoFar.hostnames)
+        let names: [String] = silent.filter { !left.isEmpty || known[$0.tag] == nil }.map(
+            \.member.name
+        )
+        return (ended.sorted(), names.sorted())
+    }
+
+    /// The lists of the other gateways that are known, or can be fetched.
+    func otherLists() async -> [SiteList] {
+        Array(await lists(of: gateways(in: access.roster.soFar.snapshot)).values)
+    }
+
+    /// Asks each gateway for its present list, since its tag lags behind a reload.
+    func review() async -> HostnameReview {
+        let others: [Gateway] = gateways(in: access.roster.soFar.snapshot)
+        let living: [String] = others.map(\.member).filter(\.isPresent).map(\.name)
+        let replies = await access.callEach(.sites, of: living, body: [], within: Self.listTimeout)
+        return review(of: others.map { (try? replies[$0.member.name]?.get()).map(SiteList.init) })
+    }
+
+    private func review(of others: [SiteList?]) -> HostnameReview {
+        let own: [SiteList?] = route.given.listeners.isEmpty ? [] : [route.siteList]
+        return HostnameReview(lists: own + others + (access.roster.isComplete ? [] : [nil]))
     }
 
     /// Judges this node's own sites; it makes calls only for a tag that is new.
@@ -63,6 +127,10 @@ final class SiteSurvey: NodeFeature {
         let known: [String: SiteList] = await lists(of: others)
         var facts = SiteFacts()
         facts.flaws = route.flaws
+        facts.missing = route.missingSites
+        let review: HostnameReview = review(of: others.map { known[$0.tag] })
+        facts.unserved = access.roster.servicesSoFar.hostnames(of: access.roster.localName)
+            .filter(review.isOutside).map { .init($0.host, of: $0.service.text, .noGateway) }
         var compared: Set<String?> = [own.tag]
         for (member, tag) in others where !own.isEmpty && member.isServingSites {
             guard compared.insert(tag).inserted else { continue }
@@ -144,7 +212,14 @@ final class SiteSurvey: NodeFeature {
             if let text { lists.add(SiteList(text: text)) }
         }
         updateNames()
-        return lists.all
+        let known: [String: SiteList] = lists.all
+        let sites = gateways.filter(\.member.isServingSites).flatMap { member, tag in
+            (known[tag]?.hosts ?? []).map { ($0, member.name) }
+        }
+        if !route.given.listeners.isEmpty {
+            route.missing.adopt(Dictionary(sites, uniquingKeysWith: min))
+        }
+        return known
     }
 
     /// Tells the health checks the names in this node's sites, and in the known ones of others.

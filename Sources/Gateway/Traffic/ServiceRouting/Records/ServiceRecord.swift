@@ -45,10 +45,10 @@ package struct RecordVersion: Equatable, Sendable {
 /// All instances of one member (docs/internals/service-catalogue.md#the-record).
 ///
 ///     k3x9a200007
-///     api:hfit3n1x0a:3000 blue 100 v2,canary
+///     api:hfit3n1x0a:3000 blue 100 v2,canary api.example.com
 package final class ServiceRecord: Sendable {
     package static let maximumBytes: Int = 256 << 10
-    /// What a line needs at most beside its name, id, host and tags.
+    /// What a line needs at most beside its name, id, host, tags and hostnames.
     private static let lineBytes: Int = 30
 
     package let version: RecordVersion
@@ -61,6 +61,7 @@ package final class ServiceRecord: Sendable {
         for offer in offers {
             text += "\n\(ServiceTag.entry(offer)) \(offer.id?.text ?? "") \(offer.weight) "
             text += offer.tags.joined(separator: ",")
+            if !offer.hostnames.isEmpty { text += " " + offer.hostnames.joined(separator: ",") }
         }
         self.version = version
         self.offers = offers
@@ -98,6 +99,7 @@ package final class ServiceRecord: Sendable {
             size += lineBytes + offer.name.text.utf8.count + (offer.id?.text.utf8.count ?? 0)
             size += offer.endpoint?.host?.utf8.count ?? 0
             for tag in offer.tags { size += tag.utf8.count + 1 }
+            for name in offer.hostnames { size += name.utf8.count + 1 }
         }
         return size
     }
@@ -107,7 +109,7 @@ package final class ServiceRecord: Sendable {
 
     private static func offer(in line: ArraySlice<UInt8>) -> ServiceOffer? {
         let fields: [String] = String(decoding: line, as: UTF8.self)
-            .parts(separatedBy: " ", atMost: 5)
+            .parts(separatedBy: " ", atMost: 6)
         guard fields.count >= 4, var offer = ServiceTag.offer(in: fields[0]),
             let weight = Int(fields[2]), ServiceOffer.weights.contains(weight)
         else { return nil }
@@ -116,6 +118,10 @@ package final class ServiceRecord: Sendable {
         if !fields[3].isEmpty {
             // A tag too many leaves a comma in the last one, which is then refused.
             offer.tags = fields[3].parts(separatedBy: ",", atMost: ServiceOffer.tagLimit)
+        }
+        if fields.count > 4 {
+            offer.hostnames = fields[4].parts(separatedBy: ",", atMost: ServiceOffer.hostnameLimit)
+                .filter(ServiceOffer.isHostname)
         }
         guard offer.id != nil || fields[1].isEmpty, offer.tags.allSatisfy(ServiceOffer.isTag) else {
             return nil

@@ -56,7 +56,9 @@ package struct ServiceSummary: Equatable, Sendable {
             return ("the instances need \(size) bytes, and a node has \(limit) for them", limit)
         }
         guard !hasLanes, !isPlain else { return nil }
-        return ("with --no-lanes a service has 1 instance, without id, weight or tags", 1)
+        return (
+            "with --no-lanes a service has 1 instance, without id, weight, tags or hostnames", 1
+        )
     }
 
     /// The value of the tag; it is longer than `room` only if its shortest form is.
@@ -96,6 +98,7 @@ package struct ServiceSummary: Equatable, Sendable {
     private var isPlain: Bool {
         offers.allSatisfy {
             $0.id == nil && $0.weight == ServiceOffer.standardWeight && $0.tags.isEmpty
+                && $0.hostnames.isEmpty
         }
     }
 
