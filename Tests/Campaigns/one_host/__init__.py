@@ -29,6 +29,10 @@ It also fails if a request fails that the guarantees cover, which in a brief sil
 the other gateway, or if a status is well while a promise is broken. After each action all must get
 well with one certificate, each confirmed job must have run, and each confirmed durable message must
 have arrived once, unless a forget has cancelled it.
+
+At the end, one command at the second host puts a blog online. Both gateways must serve it within
+10 s of its only certificate, keep it over restarts, fail no request in a deploy, and end it when it
+is retired.
 """
 
 from lab.campaign import ENDING, SEED, Campaign, Option

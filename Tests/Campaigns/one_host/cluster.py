@@ -21,6 +21,7 @@ PAGE = (REPOSITORY / "docs/one-host.md").read_text()
 API, DNS = ("127.0.0.1", 8946), ("127.0.0.1", 8600)
 JSON = {"Content-Type": "application/json"}
 READY_PATH, QUEUE, SHOP = "/.ready", "orders", "shop@v1"
+BLOG = "blog.example.com"
 # DNS shows no instance on loopback, so each host has this second service at its own address.
 DIRECT_SERVICE = "direct"
 FURTHER_SETTINGS = f"""
@@ -75,7 +76,7 @@ class Cluster:
         self.hosts = [Host(name, self.network, folder, libraries, False)
                       for name in ("web1", "web2")]
         self.first, self.second = self.hosts
-        resolve([SITE], self.first.address, folder)
+        resolve([SITE, BLOG], self.first.address, folder)
         self.pebble = Pebble(folder)
         for path in self.pebble.authorities, Path(__file__).with_name("shop.py"):
             shutil.copy(path, self.shared)

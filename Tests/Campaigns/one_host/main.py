@@ -11,6 +11,7 @@ from lab.campaign import chosen
 from lab.intruders import Intruders
 from lab.workspace import workspace
 from one_host.actions import ACTIONS, ALWAYS, Action
+from one_host.blog import Blog
 from one_host.cluster import Cluster
 from one_host.faults import RESTARTS
 from one_host.trial import Trial, say
@@ -74,5 +75,6 @@ def run(options: argparse.Namespace) -> None:
             action(trial, *trial.chance.sample(cluster.hosts, 2))
             trial.expect_health()
         trial.finish()
+        Blog(cluster).run()
         cluster.stop_first_application()
         print(f"nothing is wrong: {trial.summary()}; {intruders.finish()}")
