@@ -3710,7 +3710,7 @@ paths:
                   hostnames:
                     type: array
                     items: { type: string }
-                    description: The announced hostnames that the gateways no longer serve.
+                    description: The announced hostnames that the service has given up.
                   notKnown:
                     type: array
                     items: { type: string }
@@ -6397,6 +6397,10 @@ components:
           type: integer
           description: Its share of the requests, from 1 to 10,000; missing if it is not known.
         tags: { type: array, items: { type: string } }
+        publish:
+          type: array
+          items: { type: string }
+          description: The hostnames that it announces; the status says if one is not served.
         note:
           type: string
           description: >-

@@ -47,7 +47,7 @@ import Testing
         let (other, list) = (SiteList(text: Array(theirs.utf8)), SiteList(text: Array(own.utf8)))
         var facts = SiteFacts()
         facts.differences = list.differences(from: other, of: "other")
-        let found = facts.findings(at: "own").map(\.summary)
+        let found = facts.kinds(at: "own").joined().map(\.summary)
         #expect(
             found.count == (words == nil ? 0 : 1) && found.allSatisfy { $0.contains(words ?? "") }
         )

@@ -181,9 +181,42 @@ import Testing
         let flags = ["--public-listen", ":80", "--public-domain", "a.test"]
         let own = try Settings.read(flags, file: file).published
         let claim = HostnameClaims.Claim(host, by: try #require(ServiceName("web")))
-        let check = AnnouncementCheck([claim], beside: own)
+        var claims = HostnameClaims()
+        claims.add([claim], at: 0)
+        let check = AnnouncementCheck(claims, beside: own)
         #expect(check.served.isEmpty == (problem != nil), "\(check.refusals)")
         #expect(check.refusals[host]?.problem.contains(problem ?? "") ?? (problem == nil))
+    }
+
+    @Test func `a service sheds no guard by changing its hostname, and is told so`() throws {
+        let guarded = ["--public-domain", "a.test", "--site", "b.a.test/admin allow=10.0.0.0/8"]
+        let node = try gateway(0, guarded)
+        let host = try NodeProcess(
+            "host",
+            ["--service-register", "127.0.0.1/32", "--join", node.address]
+        )
+        try announce("b.a.test", for: "blog/1", at: host)
+        try eventually { try visit(0).body == "blog/1" }
+        #expect(try node.ask("GET /services/blog").body.contains(#""publish":["b.a.test"]"#))
+        _ = try host.ask("DELETE /services/blog/instances/1")
+        try eventually { try host.ask("POST /services/blog/retire").body.contains("b.a.test") }
+        let renamed = try announce("c.a.test", for: "blog/1", at: host)
+        #expect(renamed.body.contains("c.a.test/admin would lead around the key allow"))
+        try status(of: node, says: "blog announces c.a.test, but gate0 does not serve it")
+        #expect(try visit(0, "c.a.test").status == 404)
+    }
+
+    @Test func `a reload is refused if its guard would close an announced site`() throws {
+        let base = "public-domain: a.test\npublish: {c.test: blog}\n"
+        let file = try TemporaryFile(base)
+        let node = try gateway(0, ["--config", file.path])
+        try announce("b.a.test", for: "blog/1", at: node)
+        try eventually { try visit(0).body == "blog/1" }
+        let rules = "site: {c.test/login: {rate-limit: 5/m}}"
+        try (base + rules).write(toFile: file.path, atomically: true, encoding: .utf8)
+        node.program.send(signal: SIGHUP)
+        try status(of: node, says: "the announced b.a.test/login would lead around")
+        #expect(try visit(0).body == "blog/1")
     }
 
     @Test func `the rules of a wildcard hold for an announced hostname`() throws {

@@ -42,8 +42,7 @@ struct ExpectationRules {
         let all = node.expectations
         return [
             all.compactMap(missing), all.compactMap(lost), all.compactMap(crashing),
-            node.sites.findings(at: node.name),
-        ]
+        ] + node.sites.kinds(at: node.name)
     }
 
     var unchecked: [String] {

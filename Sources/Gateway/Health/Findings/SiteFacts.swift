@@ -131,9 +131,16 @@ package struct SiteFacts: Sendable {
         silent.isEmpty ? [] : ["The sites of \(silent.inWords) could not be compared."]
     }
 
-    func findings(at name: String) -> [FindingBody] {
+    /// The findings of each kind.
+    func kinds(at name: String) -> [[FindingBody]] {
+        [
+            ofRules(at: name), unserved.prefix(Self.reportedLimit).map { $0.finding(at: name) },
+            missing(at: name),
+        ]
+    }
+
+    private func ofRules(at name: String) -> [FindingBody] {
         flaws.map { $0.finding(at: name) } + differences(at: name)
-            + unserved.prefix(Self.reportedLimit).map { $0.finding(at: name) } + missing(at: name)
             + unguarded.map { service in
                 FindingBody(
                     .serviceUnguarded,

@@ -108,7 +108,7 @@ struct TrafficRules {
         let rest: [String] = sorted.dropFirst(Self.limit).compactMap(\.subject)
         if !rest.isEmpty {
             shown[Self.limit - 1].omitted = rest.count
-            shown[Self.limit - 1].evidence.append("The same holds for \(rest.inWords).")
+            shown[Self.limit - 1].evidence.append("Not shown: findings about \(rest.inWords).")
         }
         return shown
     }

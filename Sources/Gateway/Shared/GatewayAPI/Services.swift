@@ -50,6 +50,8 @@ package struct InstanceBody: APIBody {
     /// `nil` for an entry that stands for instances that are not known.
     package var weight: Int?
     package var tags: [String]?
+    /// The hostnames that it announces.
+    package var publish: [String]?
     /// A doubt about `health`, as a sentence.
     package var note: String?
 
@@ -140,7 +142,7 @@ package struct RetirementBody: APIBody {
     package var service: String
     /// Whether the node had remembered a lost instance of it, or a site has ended.
     package var retired: Bool
-    /// The announced hostnames that the gateways no longer serve.
+    /// The announced hostnames that the service has given up.
     package var hostnames: [String]?
     /// The gateways that have not replied, and may still serve one.
     package var notKnown: [String]?

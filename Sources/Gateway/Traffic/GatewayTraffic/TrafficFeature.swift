@@ -126,6 +126,11 @@ package final class TrafficFeature: NodeFeature {
     /// What the public listeners serve now.
     package var published: PublicSettings { sites.settings }
 
+    /// Why a reload to these settings would close a site that a service has announced.
+    package func closing(by settings: PublicSettings) -> (problem: String, remedy: String)? {
+        announced.closing(by: settings).map { ($0.problem, $0.remedy) }
+    }
+
     package func publish(_ settings: PublicSettings) {
         requests.access.record(.maintenance(sites: settings.maintenance.sorted()))
         announced.adopt(settings.withJudgedFiles)

@@ -52,6 +52,12 @@ package struct HostnameClaims: Equatable, Sendable {
         return Array(all.filter { hosts.insert($0.host).inserted }.prefix(Self.limit))
     }
 
+    /// The last claim to each hostname that has no owner now.
+    package var formerOwners: [Claim] {
+        var hosts = Set<String>(owners.map(\.host))
+        return sorted.reversed().map(\.claim).filter { hosts.insert($0.host).inserted }
+    }
+
     private var sorted: [(claim: Claim, state: State)] {
         states.map { ($0, $1) }.sorted {
             ($0.state.time, $0.claim.service, $0.claim.host)

@@ -187,7 +187,7 @@ struct RetireServiceCommand: NodeCommand {
             for: RetirementBody.self,
             waiting: .seconds(4)
         )
-        let ended: String = answer.body.hostnames.map { "; no longer served: \($0.inWords)" } ?? ""
+        let ended: String = answer.body.hostnames.map { ", and has given up \($0.inWords)" } ?? ""
         session.show(answer.bytes) { answer.body.retired ? "\(name) is retired\(ended)\n" : "" }
         if let silent = answer.body.notKnown {
             session.console.complain(
@@ -197,8 +197,8 @@ struct RetireServiceCommand: NodeCommand {
         }
         guard !answer.body.retired else { return .done }
         session.console.complain(
-            "this node misses no instance of \(name), and no site of it has ended; stop or remove "
-                + "its instances first, and ask the node that pingctl status then names"
+            "nothing was retired; if \(name) still runs, stop or remove its instances first, and "
+                + "then ask the node that pingctl status names"
         )
         return .no
     }

@@ -52,7 +52,7 @@ extension Configuration {
                 + (newKeyring == nil
                     ? Self.count(keyring.count, "key")
                     : "does not exist; pingd would create it with the key")
-        default: return "\(origin)"
+        default: return "\(origin)" + (given[setting.name]?.isMixed == true ? ", and others" : "")
         }
     }
 

@@ -20,6 +20,8 @@ struct SettingNode: Sendable {
     private(set) var children: [SettingNode] = []
     /// The index of each child, by the canonical form of its key.
     private var indices: [String: Int] = [:]
+    /// Whether another file, or a flag beside a file, has given a part.
+    private(set) var isMixed: Bool = false
 
     init(_ text: String? = nil, at origin: Origin = .standard) {
         self.origin = origin
@@ -52,6 +54,7 @@ struct SettingNode: Sendable {
         below path: [String] = [],
         differ: ([String], Origin, Origin) throws(StartFailure) -> Void = { _, _, _ in }
     ) throws(StartFailure) {
+        isMixed = isMixed || other.isMixed || !isEmpty && !other.isEmpty
         if items.isEmpty {
             items = other.items
         } else if let theirs = other.items.first, other.texts != texts {

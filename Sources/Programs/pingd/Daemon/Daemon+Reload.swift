@@ -49,11 +49,14 @@ extension Daemon {
         _ gateway: Gateway
     ) async -> String? {
         var next: Configuration
-        do {
+        do throws(StartFailure) {
             next = try reading.result.get()
             try next.keepCertificates(of: current, running: gateway.traffic?.published)
             try checkRoom(for: next, insteadOf: current, gateway)
             try next.checkReload(from: current)
+            if let (problem, remedy) = gateway.traffic?.closing(by: next.published) {
+                throw .configuration("the announced " + problem, nextStep: remedy)
+            }
             let adoptForwards: () -> Void = try next.prepareForwards(at: gateway)
             try apply(next, to: gateway, insteadOf: current)
             adoptForwards()

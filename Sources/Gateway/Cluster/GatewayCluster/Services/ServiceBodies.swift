@@ -26,6 +26,7 @@ extension InstanceBody {
         id = instance.offer.id?.text
         weight = instance.offer.weight
         tags = instance.offer.tags.isEmpty ? nil : instance.offer.tags
+        publish = instance.offer.hostnames.isEmpty ? nil : instance.offer.hostnames
         note = instance.offer.isRedirected ? "The check passes only by a redirect." : nil
         switch instance.offer.nameTrouble {
         case .unconfirmed: note = "The host name does not resolve; its last address serves."

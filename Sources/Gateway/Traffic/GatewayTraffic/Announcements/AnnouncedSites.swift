@@ -47,7 +47,7 @@ final class AnnouncedSites: NodeFeature {
         self.file = file
         state = Mutex(State(claims: file?.found ?? HostnameClaims()))
         (news, signal) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
-        survey.retirement.withLock { $0 = .init { [weak self] in await self?.retire($0) ?? [] } }
+        survey.announcements.withLock { $0.sites = self }
     }
 
     /// Applies the settings, at the start and at a reload.
@@ -66,6 +66,25 @@ final class AnnouncedSites: NodeFeature {
                 try? await Task.sleep(for: Self.pause)
             }
         }
+    }
+
+    /// Why these settings would take a hostname that is served now off the air by a guard.
+    func closing(by settings: PublicSettings) -> AnnouncementCheck.Refusal? {
+        let present: PublicSettings = route.given
+        return AnnouncementCheck(present.claims, beside: settings).refusals
+            .filter { $1.isOfGuard && present.announcedHosts.contains($0) }
+            .min { $0.key < $1.key }?.value
+    }
+
+    /// Why this gateway's settings would keep these hostnames from being served, by hostname.
+    func objections(to wanted: [Claim]) -> [String: String] {
+        var present: State = state.withLock { $0 }
+        let taken: [Claim] = wanted.filter { present.own.takesAnnouncement(of: $0.host) }
+        guard !taken.isEmpty else { return [:] }
+        present.claims.add(taken, at: UnixTime.now.milliseconds)
+        let hosts = Set<String>(Set(present.claims.owners).intersection(taken).map(\.host))
+        return AnnouncementCheck(present.claims, beside: present.own).refusals
+            .filter { hosts.contains($0.key) }.mapValues(\.problem)
     }
 
     func membersChanged() { signal.yield() }
@@ -108,7 +127,7 @@ final class AnnouncedSites: NodeFeature {
     }
 
     private func apply(_ state: State, isReload: Bool) {
-        let check = AnnouncementCheck(state.claims.owners, beside: state.own)
+        let check = AnnouncementCheck(state.claims, beside: state.own)
         var settings: PublicSettings = state.own.adding(check.served)
         settings.claims = state.own.domains.isEmpty ? HostnameClaims() : state.claims
         settings.announcedHosts = Set(check.served.map(\.host))

@@ -12,6 +12,7 @@ struct AnnouncementCheck: Sendable {
     struct Refusal: Equatable, Sendable {
         let problem: String
         let remedy: String
+        var isOfGuard: Bool = false
     }
 
     private let own: PublicSettings
@@ -19,10 +20,10 @@ struct AnnouncementCheck: Sendable {
     /// By hostname.
     private(set) var refusals: [String: Refusal] = [:]
 
-    init(_ claims: [HostnameClaims.Claim], beside own: PublicSettings) {
+    init(_ claims: HostnameClaims, beside own: PublicSettings) {
         self.own = own
         var wanted: [Publication] = []
-        for claim in claims where own.takesAnnouncement(of: claim.host) {
+        for claim in claims.owners where own.takesAnnouncement(of: claim.host) {
             if let name = own.nameThatServes(all: claim.host) {
                 guard own.publication(of: claim.host, "")?.service != claim.service else {
                     continue
@@ -39,7 +40,12 @@ struct AnnouncementCheck: Sendable {
             served = wanted
             return
         }
-        let leaks = GuardBypass(own.adding(wanted)).leaks(at: Set(wanted.map(\.host)))
+        // Otherwise a service could shed the guards of its hostname by changing to another.
+        let guarded = Set<String>(own.rules.keys.map(\.host))
+        let former: [Publication] = claims.formerOwners
+            .filter { guarded.contains($0.host) && own.nameThatServes(all: $0.host) == nil }
+            .compactMap { Publication($0.host, service: $0.service) }
+        let leaks = GuardBypass(own.adding(wanted + former)).leaks(at: Set(wanted.map(\.host)))
         for (host, fault) in leaks { refusals[host] = Refusal(fault) }
         admit(wanted.filter { leaks[$0.host] == nil }[...])
     }
@@ -58,7 +64,9 @@ struct AnnouncementCheck: Sendable {
 }
 
 extension AnnouncementCheck.Refusal {
-    fileprivate init(_ fault: SiteFault) { self.init(problem: fault.problem, remedy: fault.remedy) }
+    fileprivate init(_ fault: SiteFault) {
+        self.init(problem: fault.problem, remedy: fault.remedy, isOfGuard: true)
+    }
 }
 
 extension PublicSettings {

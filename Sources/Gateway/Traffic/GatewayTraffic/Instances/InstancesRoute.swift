@@ -50,7 +50,7 @@ struct InstancesRoute: NodeFeature {
             }
         }
         return .task(.instances(after: timeout + .seconds(1))) { () async throws(Problem) in
-            let notes: [String] = try await gateways.review().notes(on: claims)
+            let notes: [String] = try await gateways.review(claims).notes(on: claims)
             let isNew: Bool = try services.register(registration)
             return try await response(about: name, isNew: isNew, notes: notes, within: timeout)
         }

@@ -16,15 +16,15 @@ import Wire
 final class SiteSurvey: NodeFeature {
     private typealias Gateway = (member: Member, tag: String)
 
-    /// Ends a service's announced sites at this gateway, and returns their hostnames.
-    struct Retirement: Sendable { let run: @Sendable (ServiceName) async -> [String] }
+    struct Announcements: Sendable { weak var sites: AnnouncedSites? }
 
     /// The body of `pingd.sites` that retires a service, and the first line of its reply.
     private static let retiring: (request: String, reply: String) = ("retire ", "ended")
     private static let listTimeout: Duration = .seconds(1)
     private static let checkTimeout: Duration = .seconds(2)
 
-    let retirement = Mutex<Retirement?>(nil)
+    let announcements = Mutex(Announcements())
+    private var announced: AnnouncedSites? { announcements.withLock(\.sites) }
     private let route: PublicRoute
     private let check: SiteCheck
     private let access: NodeAccess
@@ -61,8 +61,11 @@ final class SiteSurvey: NodeFeature {
         if request.hasPrefix(Self.retiring.request),
             let service = ServiceName(request.dropFirst(Self.retiring.request.count))
         {
-            let ended: [String] = await retirement.withLock { $0 }?.run(service) ?? []
+            let ended: [String] = await announced?.retire(service) ?? []
             return Array(([Self.retiring.reply] + ended).joined(separator: "\n").utf8)
+        }
+        if let claims = HostnameReview.claims(in: request) {
+            return Array(opinion(on: claims).utf8)
         }
         return Array((lists.all[request] ?? route.siteList).text.utf8)
     }
@@ -73,7 +76,7 @@ final class SiteSurvey: NodeFeature {
     func retire(_ service: ServiceName) async -> (ended: [String], silent: [String]) {
         let others: [Gateway] = gateways(in: access.roster.soFar.snapshot)
         let known: [String: SiteList] = await lists(of: others)
-        var ended = Set<String>(await retirement.withLock { $0 }?.run(service) ?? [])
+        var ended = Set<String>(await announced?.retire(service) ?? [])
         let replies: [String: CallResult] = await access.callEach(
             .sites,
             of: others.map(\.member).filter(\.isPresent).map(\.name),
@@ -104,12 +107,25 @@ final class SiteSurvey: NodeFeature {
         Array(await lists(of: gateways(in: access.roster.soFar.snapshot)).values)
     }
 
-    /// Asks each gateway for its present list, since its tag lags behind a reload.
-    func review() async -> HostnameReview {
+    /// Asks each gateway what it makes of new hostnames; its tag lags behind a reload.
+    func review(_ claims: [HostnameClaims.Claim]) async -> HostnameReview {
         let others: [Gateway] = gateways(in: access.roster.soFar.snapshot)
-        let living: [String] = others.map(\.member).filter(\.isPresent).map(\.name)
-        let replies = await access.callEach(.sites, of: living, body: [], within: Self.listTimeout)
-        return review(of: others.map { (try? replies[$0.member.name]?.get()).map(SiteList.init) })
+        let replies: [String: CallResult] = await access.callEach(
+            .sites,
+            of: others.map(\.member).filter(\.isPresent).map(\.name),
+            body: Array(HostnameReview.request(about: claims).utf8),
+            within: Self.listTimeout
+        )
+        let texts: [[UInt8]?] = others.map { try? replies[$0.member.name]?.get() }
+        var review: HostnameReview = review(of: texts.map { $0.map(SiteList.init) })
+        review.opinions =
+            [opinion(on: claims)] + texts.map { String(decoding: $0 ?? [], as: UTF8.self) }
+        return review
+    }
+
+    /// This gateway's list, and its objections to the claims.
+    private func opinion(on claims: [HostnameClaims.Claim]) -> String {
+        route.siteList.text + HostnameReview.lines(of: announced?.objections(to: claims) ?? [:])
     }
 
     private func review(of others: [SiteList?]) -> HostnameReview {
