@@ -47,14 +47,17 @@ import Testing
     private var publishing: [String] { ["--public-listen", site, "--publish", "shop.test=web"] }
 
     /// Repeats a body; `/download` ends when `gate` opens, and `/events` never.
-    private func shop(gate: DispatchSemaphore = DispatchSemaphore(value: 0)) throws -> [String] {
+    private func shop(
+        gate: DispatchSemaphore = DispatchSemaphore(value: 0),
+        laterGate: DispatchSemaphore = DispatchSemaphore(value: 0)
+    ) throws -> [String] {
         let server = try ScriptedServer { connection, _ in
             let head = try connection.head().lowercased()
             let ok = "HTTP/1.1 200 OK\r\nConnection: close\r\n"
             if head.hasPrefix("get /download") {
                 try connection.send(ok + "Content-Length: 100001\r\n\r\n")
                 try connection.send([UInt8](repeating: 65, count: 100_000))
-                _ = gate.wait(timeout: .now() + 120)
+                _ = (head.contains("?later") ? laterGate : gate).wait(timeout: .now() + 120)
                 return try connection.send("!")
             }
             if head.hasPrefix("get /events") {
@@ -279,19 +282,21 @@ import Testing
     func `visitors are served while a stop waits for downloads, old and new`(stopping: String)
         throws
     {
-        let gate = DispatchSemaphore(value: 0)
-        let (back, front) = try pair(back: shop(gate: gate), front: publishing)
+        let gates = [DispatchSemaphore(value: 0), DispatchSemaphore(value: 0)]
+        let (back, front) = try pair(
+            back: shop(gate: gates[0], laterGate: gates[1]),
+            front: publishing
+        )
         try wait(for: "web", at: front)
         let node = stopping == "back" ? back : front
         var download = try visit("GET /download")
         _ = try download.head()
         node.program.send(signal: SIGTERM)
         try eventually { try node.ask("GET /readyz").status == 503 }
-        let later = try visit("GET /download")
+        let later = try visit("GET /download?later")
         _ = try later.head()
-        for _ in 0..<2 {
+        for gate in gates {
             for _ in 0..<20 { #expect(try visit("POST /", body: "x").lastResponse().body == "x") }
-            // The semaphore wakes the script that has waited longest.
             gate.signal()
             #expect(try download.restUntilClose().hasSuffix("A!"))
             download = later
