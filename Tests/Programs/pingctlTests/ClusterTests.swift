@@ -15,11 +15,14 @@ import Testing
         #expect(lines[0] == "PING node2, node3 through \(nodes[0].url)")
         for member in ["node2", "node3"] {
             for sequence in 1...3 {
-                let start = "pong from \(member): seq=\(sequence) value="
+                let start = "pong from \(member): seq=\(sequence) time="
                 #expect(lines.count { $0.hasPrefix(start) && $0.hasSuffix(" ms") } == 1)
             }
         }
         #expect(counted.output.contains("\n6 pings, 6 pongs, 0% loss, in "))
+        for node in nodes {
+            #expect(try node.ask("GET /messages").body.contains(#""messages":[]"#))
+        }
         let running = try TestProgram("pingctl")
             .start(["ping", "node3", "--interval", "20ms", "--url", nodes[0].url])
         _ = try #require(running.output.wait(for: "pong from node3: seq=2 "))
@@ -76,13 +79,15 @@ import Testing
     }
 
     @Test func `who does not answer is told of, and is exit code 2 or 1`() throws {
-        let nodes = try NodeProcess.cluster(3, last: ["--no-pong"])
+        let nodes = try NodeProcess.cluster(3)
+        nodes[2].program.send(signal: SIGSTOP)
+        defer { nodes[2].program.send(signal: SIGCONT) }
         let arguments = ["ping", "--count", "1", "--wait", "1s", "-o", "ndjson"]
-        let both = try nodes[0].ask(arguments)
+        let both = try nodes[0].ask(arguments + ["node2", "node3"])
         #expect(both.status == 2)
         let lines = both.output.split(separator: "\n")
         #expect(lines.count == 3)
-        #expect(lines[0].hasPrefix(#"{"member":"node2","seq":1,"status":"pong","value":"#))
+        #expect(lines[0].hasPrefix(#"{"member":"node2","seq":1,"status":"pong","ms":"#))
         #expect(lines[1] == #"{"member":"node3","seq":1,"status":"missing"}"#)
         #expect(
             lines[2].hasPrefix(#"{"sent":2,"failed":0,"pongs":1,"duplicates":0,"lossPercent":50"#)
@@ -99,7 +104,7 @@ import Testing
                 == .init(
                     status: 1,
                     output: "",
-                    errors: "pingctl: no other member can be pinged; see pingctl members\n"
+                    errors: "pingctl: no other pingd node can be pinged; see pingctl members\n"
                 )
         )
         let unknown = try node.ask(["ping", "nobody"])
@@ -278,6 +283,8 @@ extension ClusterTests {
         let unknown = try nodes[0].ask(["rpc", "node2", "fly"])
         #expect(unknown.status == 1, "\(unknown)")
         #expect(unknown.errors.contains("fly"))
+        #expect(try nodes[0].ask("POST /rpc/*/ping").status == 200)
+        #expect(try nodes[0].ask("POST /rpc/*/get?owner=k").body.contains("Add service=NAME"))
         let nobody = try nodes[0].ask(["rpc", "nobody", "ping"])
         #expect(nobody.status == 1, "\(nobody)")
         #expect(nobody.errors == "pingctl: No member is called \"nobody\" (see pingctl members)\n")

@@ -13,7 +13,7 @@ import Testing
 
     private static let opening = "retry: 50\nid: 41\n\n"
 
-    /// Answers each path in its own way; the members are node1, which is asked, and node2.
+    /// Answers each path in its own way; node1 is asked, and node2 runs another program.
     private func server(
         send: Answer,
         events: Answer = .held(Answer.stream([Self.opening]))
@@ -32,7 +32,8 @@ import Testing
     ) throws -> TestProgram.Outcome {
         try TestProgram("pingctl")
             .run(
-                ["ping", "--url", server.url, "--count", "\(count)", "--wait", "100ms"] + arguments
+                ["ping", "node2", "--url", server.url, "--count", "\(count)", "--wait", "100ms"]
+                    + arguments
             )
     }
 
@@ -47,6 +48,12 @@ import Testing
         #expect(Set(pings.map { $0.components(separatedBy: "\"value\":").last }).count == 3)
         #expect(outcome.output.contains("\nno pong from node2 within 100ms: seq=3\n"))
         #expect(outcome.output.contains("\n3 pings, 0 pongs, 100% loss, in "))
+    }
+
+    @Test func `another program gets no ping unless it is named`() throws {
+        let server = try server(send: .json(Samples.delivery([("node2", nil)])))
+        let outcome = try TestProgram("pingctl").run(["ping", "--url", server.url])
+        #expect(outcome.status == 1 && !server.requests.contains { $0.hasPrefix("POST") })
     }
 
     @Test func `a ping that cannot be sent is told with its reason`() throws {

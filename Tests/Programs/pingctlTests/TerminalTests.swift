@@ -25,26 +25,24 @@ struct TerminalTests {
     {
         let nodes = try NodeProcess.cluster(2)
         let terminal = try session("pingctl members --watch", nodes[0], columns: 200)
-        func isWhole(_ lines: [String], alive: Int, isWide: Bool) -> Bool {
+        func isWhole(_ lines: [String], alive: Int) -> Bool {
             let rows = lines.filter { !$0.isEmpty }
-            let header =
-                ["NAME", "ADDRESS", "STATE", "SELF"]
-                + (isWide ? ["INCARNATION", "SINCE", "META"] : ["SINCE", "META"])
+            let header = ["NAME", "ADDRESS", "STATE", "SELF", "SINCE", "META"]
             return rows.count == 4
                 && rows[0].hasPrefix("node1 at \(nodes[0].url): \(alive) alive")
                 && rows[1].split(separator: " ").map(String.init) == header
                 && rows[2].hasPrefix("node1 ") && rows[3].hasPrefix("node2 ")
         }
-        for (columns, isWide) in [(200, true), (60, false), (200, true)] {
+        for columns in [200, 60, 200] {
             try terminal.resize(columns: columns)
             try terminal.wait("the list at \(columns) columns") {
-                isWhole($0, alive: 2, isWide: isWide)
+                isWhole($0, alive: 2)
             }
         }
         try terminal.resize(columns: 60)
         #expect(try nodes[1].ask(["leave", "--yes"]).status == 0)
         try terminal.wait("a member that has left") { lines in
-            isWhole(lines, alive: 1, isWide: false) && lines.contains { $0.contains(" left ") }
+            isWhole(lines, alive: 1) && lines.contains { $0.contains(" left ") }
         }
         try terminal.press("C-c")
         try terminal.wait(for: "over 130")
@@ -84,15 +82,14 @@ struct TerminalTests {
         let nodes = try NodeProcess.cluster(2)
         let command = "pingctl ping --interval 50ms --url \(nodes[0].url) --url \(nodes[1].url)"
         let terminal = try session(command, nodes[0], columns: 200)
-        try terminal.wait(for: "value=")
-        // Room for a time of seconds, but not for the value.
+        try terminal.wait(for: "time=")
+        // Room for a time of seconds.
         try terminal.resize(columns: 66, rows: 40)
         // What was written before may be broken by the terminal; what follows is not.
         for _ in 0..<40 { try terminal.press("Enter") }
         let screen = try terminal.wait("narrow lines") { lines in
             let pongs = lines.filter { $0.contains(": pong from ") }
-            return !pongs.isEmpty
-                && pongs.allSatisfy { $0.contains(" time=") && !$0.contains("value") }
+            return !pongs.isEmpty && pongs.allSatisfy { $0.contains(" time=") }
         }
         #expect(screen.allSatisfy { $0.isEmpty || $0.hasPrefix("http") }, "\(screen)")
         try terminal.press("C-c")

@@ -5,21 +5,23 @@ import GatewayAPI
 import Glibc
 import JSONText
 
-/// `pingctl ping`: POST /send of pings, GET /events of pongs.
+/// `pingctl ping`: POST /rpc/{member}/ping; for other programs POST /send and GET /events.
 struct PingCommand: TableCommand {
     static let configuration = CommandConfiguration(
         name: "ping",
         abstract: "Sends pings through the node, and shows which members respond, and how fast.",
         discussion: """
-            A ping is a message to a pingd node, which responds with a pong to all members. To \
-            check members that run other programs, use pingctl reachability. The time runs from \
-            the request to the pong's event, so it includes HTTP in both directions.
+            A pingd node answers by itself, so no application sees the ping. Without names, every \
+            other pingd node that is alive or suspect is pinged. The time includes HTTP in both \
+            directions.
 
-            Without names, every other alive or suspect member is pinged. Ctrl-C ends the command \
-            and shows a summary. The exit code is 0 if every member responded at least once, 2 if \
-            some did, and 1 if none did. Since every pong goes to all members, n members send n * \
-            n messages per round. With several --url, each of these nodes pings the others, and \
-            each line names the node.
+            A member that runs another program is pinged only if you name it. It gets the message \
+            {"key":"ping","value":N}, and must send a pong with N+1. To check such members without \
+            a message, use pingctl reachability.
+
+            Ctrl-C ends the command and shows a summary. The exit code is 0 if every member \
+            responded at least once, 2 if some did, and 1 if none did. With several --url, each of \
+            these nodes pings the others, and each line names the node.
 
             EXAMPLES
               pingctl ping
@@ -31,7 +33,7 @@ struct PingCommand: TableCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "Names of the members to ping. (default: every other member)",
+            "Names of the members to ping. (default: every other pingd node)",
             valueName: "member"
         ),
         completion: MemberNames.completion
@@ -89,7 +91,9 @@ struct PingCommand: TableCommand {
                     continue
                 }
                 if format == .table {
-                    let names = PrintableText.escaping(recipients.joined(separator: ", "))
+                    let names = PrintableText.escaping(
+                        recipients.map(\.name).joined(separator: ", ")
+                    )
                     session.console.write("PING \(names) through \(client.server)\n")
                 }
                 runs.append(
@@ -152,7 +156,7 @@ struct PingCommand: TableCommand {
     private func recipients(
         _ client: NodeClient,
         _ session: CommandContext
-    ) throws(PingctlError) -> [String] {
+    ) throws(PingctlError) -> [MemberBody] {
         let known = try client.ask("/members", for: MembersBody.self).body
         var seen: Set<String> = []
         var members = members.filter { seen.insert($0).inserted }
@@ -161,14 +165,17 @@ struct PingCommand: TableCommand {
             members.removeAll { $0 == known.localName }
         }
         if members.contains(known.localName) { throw .pingsItself(known.localName) }
-        if !members.isEmpty { return session.knows(members, in: known) ? members : [] }
+        guard members.isEmpty else {
+            guard session.knows(members, in: known) else { return [] }
+            return members.compactMap { name in known.members.first { $0.name == name } }
+        }
         let others = known.members.filter {
-            !$0.isSelf && ["alive", "suspect"].contains($0.state)
+            !$0.isSelf && $0.isPingd && ["alive", "suspect"].contains($0.state)
         }
         if others.isEmpty {
-            session.console.complain("no other member can be pinged; see pingctl members")
+            session.console.complain("no other pingd node can be pinged; see pingctl members")
         }
-        return others.map(\.name)
+        return others
     }
 
     /// `node` is the one that sent the ping, where there are several.
@@ -198,7 +205,7 @@ private enum PingLine {
         let sequence = "seq=\(ping.sequence)"
         return switch verdict {
         case .answer(_, let time):
-            "pong from \(member): \(sequence) value=\(ping.answer) "
+            "pong from \(member): \(sequence) " + (ping.isCall ? "" : "value=\(ping.answer) ")
                 + "time=\(Milliseconds.text(time)) ms"
         case .duplicate: "pong from \(member): \(sequence) again"
         case .foreign(_, let sender):
@@ -229,8 +236,7 @@ private enum PingLine {
             switch verdict {
             case .answer(_, let time):
                 json.member("status", "pong")
-                json.key("value")
-                json.unsigned(ping.answer)
+                json.member("value", ping.isCall ? nil : ping.answer)
                 json.member("ms", time)
             case .duplicate: json.member("status", "duplicate")
             case .foreign(_, let sender):

@@ -2,6 +2,9 @@
 
 import FoundationEssentials
 import GatewayAPI
+import JSONText
+import MemberTraits
+import TextForms
 
 /// Sends pings through a node and reports the pongs, until there is nothing left to wait for.
 final class PingRun {
@@ -17,8 +20,8 @@ final class PingRun {
     /// Named in the output, where there are several.
     let node: NodeURL?
     private let command: PingCommand
-    /// Empty: in each round, every other member that is alive or suspect then.
-    private let members: [String]
+    /// Empty: in each round, every other pingd node that is alive or suspect then.
+    private let members: [MemberBody]
     private let console: Console
     private let follower: EventFollower
     private var deliveries: [PingInFlight] = []
@@ -32,7 +35,7 @@ final class PingRun {
         _ command: PingCommand,
         _ client: NodeClient,
         of node: NodeURL?,
-        members: [String],
+        members: [MemberBody],
         _ console: Console
     ) {
         self.command = command
@@ -83,7 +86,7 @@ final class PingRun {
         let now = ContinuousClock.now
         nextRound = max((nextRound ?? now) + command.interval, now)
         begin = begin ?? now
-        let recipients: [String]
+        let recipients: [MemberBody]
         do {
             recipients = try members.isEmpty ? others() : members
         } catch {
@@ -95,38 +98,59 @@ final class PingRun {
         for member in recipients { try send(to: member) }
     }
 
-    private func send(to member: String) throws(PingctlError) {
+    private func send(to member: MemberBody) throws(PingctlError) {
         let ping = PingTracker.Ping(
-            member: member,
+            member: member.name,
             sequence: round,
-            value: .random(in: Self.values)
+            value: .random(in: Self.values),
+            isCall: member.isPingd
         )
-        var outgoing = SendRequestText(to: [member], isBestEffort: false, timeout: client.timeout)
-        // The pong is the confirmation, and has a time limit of its own.
-        outgoing.wait = "sent"
-        let (target, upload) = outgoing.request(carrying: .keyValue(key: "ping", value: ping.value))
-        var request = client.request(target, uploading: upload, waiting: NodeClient.grace)
+        var request: TransferRequest = ping.isCall ? call(ping) : message(ping)
         request.toleratesRepetition = true
         tracker.send(ping, at: .now)
         deliveries.append(PingInFlight(ping: ping, transfer: try client.pool.start(request)))
     }
 
+    /// The node itself answers a call, so no application sees it.
+    private func call(_ ping: PingTracker.Ping) -> TransferRequest {
+        let target = "/rpc/\(PercentEncoding.encode(ping.member))/ping?timeout=\(command.wait.text)"
+        var request = client.request(target, uploading: .bytes([]), waiting: command.wait)
+        request.accepts = "application/octet-stream"
+        return request
+    }
+
+    private func message(_ ping: PingTracker.Ping) -> TransferRequest {
+        var outgoing = SendRequestText(
+            to: [ping.member],
+            isBestEffort: false,
+            timeout: client.timeout
+        )
+        // The pong is the confirmation, and has a time limit of its own.
+        outgoing.wait = "sent"
+        let (target, upload) = outgoing.request(carrying: .keyValue(key: "ping", value: ping.value))
+        return client.request(target, uploading: upload, waiting: NodeClient.grace)
+    }
+
     /// The members that a ping to all would go to.
-    private func others() throws(PingctlError) -> [String] {
+    private func others() throws(PingctlError) -> [MemberBody] {
         let answer = try client.ask("/members?state=alive,suspect", for: MembersBody.self)
-        return answer.body.members.filter { !$0.isSelf }.map(\.name)
+        return answer.body.members.filter { !$0.isSelf && $0.isPingd }
     }
 
     private func finishDeliveries() throws(PingctlError) -> [PingTracker.Verdict] {
-        var failures: [PingTracker.Verdict] = []
+        var verdicts: [PingTracker.Verdict] = []
         for delivery in deliveries {
-            guard let outcome = delivery.transfer.outcome, let reason = try failure(outcome)
-            else { continue }
-            tracker.fail(delivery.ping)
-            failures.append(.failed(delivery.ping, reason: reason))
+            let ping: PingTracker.Ping = delivery.ping
+            guard let outcome = delivery.transfer.outcome else { continue }
+            if ping.isCall, (try? outcome.get())?.status == 200 {
+                verdicts.append(tracker.receive(ping.answer, from: ping.member, at: .now))
+            } else if let reason = try failure(outcome) {
+                tracker.fail(ping)
+                verdicts.append(.failed(ping, reason: reason))
+            }
         }
         deliveries.removeAll { $0.transfer.outcome != nil }
-        return failures
+        return verdicts
     }
 
     /// Why a ping was not sent; `nil` if it was.
@@ -138,6 +162,8 @@ final class PingRun {
         do throws(PingctlError) {
             return try client.deliveryFailure(in: outcome)
         } catch {
+            // The tracker calls this pong missing.
+            if case .problem(let problem) = error, problem.code == "deadline" { return nil }
             if case .problem(let problem) = error,
                 error.exitStatus == .notAllowed || problem.code == "unknown-member"
             {
@@ -145,6 +171,14 @@ final class PingRun {
             }
             return error.sentence
         }
+    }
+}
+
+extension MemberBody {
+    /// Whether the member has pingd's own tag.
+    var isPingd: Bool {
+        guard case .object(let fields)? = meta else { return false }
+        return fields.contains { $0.key == ReservedTag.node.rawValue }
     }
 }
 
@@ -159,6 +193,8 @@ struct PingTracker {
         var member: String
         var sequence: Int
         var value: UInt64
+        /// Whether it is a call, whose reply stands for the pong, and has no value.
+        var isCall: Bool = false
 
         /// The value of the pong that answers.
         var answer: UInt64 { value &+ 1 }

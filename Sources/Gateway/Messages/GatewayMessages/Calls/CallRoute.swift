@@ -8,8 +8,7 @@ import Memberlist
 
 /// `POST /rpc/{member}/{method}`: calls a method of a member.
 ///
-/// With a `MemberChoice` in the query, `*` stands for the owner of its key, or else for its nearest
-/// member.
+/// `*` stands for the owner of the query's key, or else for the nearest of its `MemberChoice`.
 struct CallRoute: Sendable {
     let access: NodeAccess
     let broker: CallBroker
@@ -44,16 +43,19 @@ struct CallRoute: Sendable {
         var fields: HeaderFields = [
             "Content-Type": "application/octet-stream", "Cache-Control": "no-store",
         ]
-        if request.parameters["member"] == "*" {
-            fields.nameMember(member)
-        }
+        let isChosen: Bool = request.parameters["member"] == "*"
+        if isChosen { fields.nameMember(member) }
+        let isAmongAll: Bool = isChosen && request.query.all("service").isEmpty
         let ticket = access.openRequests.add(.change, from: .listener(request.listener))
         return .shortTask(.node(after: timeout, cancelsWork: true), bytes: request.body.count) {
             [fields] () async throws(Problem) in
             defer { withExtendedLifetime(ticket) {} }
             var response: Response
             do throws(Problem) {
-                response = Response(fields: fields, body: try await reply(to: outgoing))
+                response = Response(
+                    fields: fields,
+                    body: try await reply(to: outgoing, isAmongAll: isAmongAll)
+                )
             } catch {
                 response = error.response
             }
@@ -62,7 +64,8 @@ struct CallRoute: Sendable {
         }
     }
 
-    private func reply(to outgoing: OutgoingCall) async throws(Problem) -> [UInt8] {
+    private func reply(to outgoing: OutgoingCall, isAmongAll: Bool) async throws(Problem) -> [UInt8]
+    {
         do throws(CallError) {
             return try await outgoing.reply(atMost: broker.bodyLimit, by: access.node.call)
         } catch .unknownMember {
@@ -70,7 +73,12 @@ struct CallRoute: Sendable {
             _ = try access.roster.member(named: outgoing.member)
             throw .membersNotAlive([outgoing.member])
         } catch {
-            throw .call(error, outgoing.member, method: outgoing.method)
+            let problem: Problem = .call(error, outgoing.member, method: outgoing.method)
+            switch error {
+            case .unknownMethod where isAmongAll, .notCapable where isAmongAll:
+                throw problem.adding("Add service=NAME to choose only among its members.")
+            default: throw problem
+            }
         }
     }
 
@@ -82,7 +90,8 @@ struct CallRoute: Sendable {
                 throw .unknownParameter(pair.name, known: ["timeout"] + MemberChoice.names)
             }
         }
-        guard var choice = try MemberChoice(request.query) else { return name }
+        let given: MemberChoice? = try MemberChoice(request.query)
+        guard var choice = given ?? (name == "*" ? MemberChoice() : nil) else { return name }
         guard name == "*", choice.nearest ?? 1 == 1 else {
             throw .invalidRequest(
                 field: name == "*" ? "near" : "member",
