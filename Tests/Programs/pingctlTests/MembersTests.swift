@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
+import GatewayAPI
 import TestSupport
 import Testing
+
+@testable import pingctl
 
 /// `pingctl members` against a server that says what the test wants.
 @Suite(.scoped) struct MembersTests {
@@ -14,13 +18,20 @@ import Testing
             .run(["members", "--url", server.url] + arguments, environment: environment)
     }
 
+    @Test(arguments: ["cm9sZT1nbw==": "role=go", "AAE=": "AAE=", "/w==": "/w=="])
+    func `metadata that is text is shown as text`(base64: String, shown: String) throws {
+        let json = Samples.member("go").replacing("64\":\"", with: "64\":\"" + base64)
+        let member = try JSONDecoder().decode(MemberBody.self, from: Data(json.utf8))
+        #expect(MemberColumns.summary(of: member) == shown)
+    }
+
     @Test func `a table is aligned, and uncoloured when nobody looks`() throws {
         let outcome = try run([], try CannedServer(.json(Samples.twoMembers)))
         #expect(
             outcome.output == """
-                NAME   ADDRESS         STATE    SELF  INCARNATION  SINCE                     META
-                node1  127.0.0.1:7947  alive    *     1            2026-11-22T10:00:00.000Z  zone=1a
-                node2  127.0.0.1:7947  suspect  -     1            2026-11-22T10:00:00.000Z  -
+                NAME   ADDRESS         STATE    SELF  SINCE                     META
+                node1  127.0.0.1:7947  alive    *     2026-11-22T10:00:00.000Z  zone=1a
+                node2  127.0.0.1:7947  suspect  -     2026-11-22T10:00:00.000Z  -
 
                 """
         )
@@ -35,7 +46,7 @@ import Testing
             try run(["--columns", "state,name"], server).output
                 == "STATE    NAME\nalive    node1\nsuspect  node2\n"
         )
-        #expect(try run(["-o", "wide"], server) == run([], server))
+        #expect(try run(["-o", "wide"], server).output.contains("  SELF  INCARNATION  SINCE"))
         let odd = try run(["--columns", "size"], server)
         #expect(odd.errors.hasPrefix("pingctl: unknown column SIZE; use NAME, "))
         #expect(try run(["--columns", "name", "-o", "json"], server).status == 64)

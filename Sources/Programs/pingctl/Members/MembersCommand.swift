@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Findings
+import FoundationEssentials
 import GatewayAPI
 import JSONText
 import MemberTraits
@@ -267,7 +268,7 @@ struct MembersCommand: ClientCommand {
 
 /// Members as rows for people.
 ///
-/// Scripts rely on the first seven columns. The eighth is there only if a member has a cause.
+/// The incarnation is there only on request, and the cause only if a member has one.
 struct MemberColumns {
     /// Longest tags before the column of causes, on a terminal.
     private static let metaColumns = 40
@@ -275,15 +276,19 @@ struct MemberColumns {
     private var table: Table
     private let namesNodes: Bool
     private let hasCauses: Bool
+    private let hasIncarnation: Bool
 
     /// Chooses the columns for these members; with `namesNodes` there is a first one for the node
     /// that was asked.
     init(_ console: Console, for members: [MemberBody], namesNodes: Bool = false) {
-        let header = ["NAME", "ADDRESS", "STATE", "SELF", "INCARNATION", "SINCE", "META"]
+        hasIncarnation = console.layout.isWide || !console.layout.columns.isEmpty
+        let header: [String] =
+            ["NAME", "ADDRESS", "STATE", "SELF"] + (hasIncarnation ? ["INCARNATION"] : [])
+            + ["SINCE", "META"]
         self.namesNodes = namesNodes
         hasCauses = members.contains { $0.cause != nil }
         // Of members that are gone, the time says more than their tags.
-        let dispensable = hasCauses ? [4, 3, 6, 5] : [4, 5, 3]
+        let dispensable: [Int] = hasIncarnation ? [] : hasCauses ? [3, 5, 4] : [4, 3]
         table = Table(
             header: (namesNodes ? ["NODE"] : []) + header + (hasCauses ? ["CAUSE"] : []),
             for: console,
@@ -341,11 +346,12 @@ struct MemberColumns {
         if hasCauses, table.terminalColumns != nil {
             tags = DisplayWidth.cut(tags, to: Self.metaColumns)
         }
-        let cells: [Table.Cell] = [
+        var cells: [Table.Cell] = [
             "\(member.name)", "\(member.address)",
             Table.Cell(state, colour: Self.colour(of: state)), member.isSelf ? "*" : "",
-            "\(member.incarnation)", Table.Cell(time: member.since), "\(tags)",
+            Table.Cell(time: member.since), "\(tags)",
         ]
+        if hasIncarnation { cells.insert("\(member.incarnation)", at: 4) }
         return hasCauses ? cells + ["\(member.cause ?? "")"] : cells
     }
 
@@ -358,9 +364,17 @@ struct MemberColumns {
         }
     }
 
-    /// Tags as `key=value` without pingd's own; metadata of another form in base64.
+    /// Tags as `key=value` without pingd's own; other metadata as text, or else in base64.
     static func summary(of member: MemberBody) -> String {
-        guard case .object(let fields) = member.meta else { return member.metaBase64 }
+        guard case .object(let fields) = member.meta else {
+            let text = Data(base64Encoded: member.metaBase64).flatMap {
+                String(validating: $0, as: UTF8.self)
+            }
+            return text.flatMap {
+                $0.unicodeScalars.contains(where: PrintableText.isUnsafe) ? nil : $0
+            }
+                ?? member.metaBase64
+        }
         return fields.filter { !ReservedTag.contains($0.key) }.map {
             "\($0.key)=\($0.value.plainText)"
         }
