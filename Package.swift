@@ -64,7 +64,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
     ],
     "HTTP": [
         module("HTTP1", "Determinism", "TextForms"),
-        module("TLS", "COpenSSL", "Reactor"),
+        module("TLS", "COpenSSL", "Reactor", "TextForms"),
         module("HTTP2", "CNGHTTP2", "HTTP1", "Determinism", "TextForms"),
         module(
             "HTTPServer",

@@ -19,7 +19,7 @@ enum ShortHelp {
           --service <name=address>     An application here: api=http://127.0.0.1:3000
           --public-listen <addr:port>  Serve web sites to everybody, like :80
           --publish <host=service>     One of those sites: example.com=api
-          --config <file>              Read these settings from a YAML file
+          --config <path>              Read these settings from a YAML file or folder
 
         To add a host, run there: ssh web1 pingctl invite | pingctl join -
         All settings, signals and exit codes: pingd --help, or man pingd.

@@ -3,12 +3,13 @@
 import Determinism
 import HTTP1
 import Reactor
+import TestSupport
 import Testing
 
 @testable import GatewayTraffic
 
 /// The limit of requests for each client, on a given clock.
-struct RateLimitTests {
+@Suite(.scoped) struct RateLimitTests {
     private let limit = RateLimit(10, per: .seconds(60))
 
     private func client(_ number: Int, under rule: Int = 1) -> RateLimiter.Counter {

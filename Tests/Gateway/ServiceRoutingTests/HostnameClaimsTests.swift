@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Determinism
+import TestSupport
 import Testing
 
 @testable import ServiceRouting
 
 /// Which service owns a hostname, whatever the order in which gateways hear of it.
-struct HostnameClaimsTests {
+@Suite(.scoped) struct HostnameClaimsTests {
     private static let week: Int64 = 7 * 86_400_000
 
     private func claim(_ label: some CustomStringConvertible, _ service: String) throws

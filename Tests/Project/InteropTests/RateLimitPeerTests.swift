@@ -76,11 +76,11 @@ extension RealPrograms {
                     least += min(size, saved)
                     let beyond = Int((ContinuousClock.now - start) / Self.interval) - waited
                     #expect(least...least + beyond ~= admitted, "\(server): \(statuses)")
-                    let pause = Int.random(in: 0...3, using: &chance)
+                    let intervals = Int.random(in: 0...3, using: &chance)
                     // nginx's clock has whole milliseconds.
-                    Thread.sleep(forTimeInterval: Double(pause) / Double(Self.count) + 0.01)
-                    saved = min(Self.count, saved - min(size, saved) + pause)
-                    waited += pause
+                    pause(for: Self.interval * intervals + .milliseconds(10))
+                    saved = min(Self.count, saved - min(size, saved) + intervals)
+                    waited += intervals
                 }
             }
         }

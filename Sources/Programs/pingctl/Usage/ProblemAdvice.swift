@@ -15,6 +15,7 @@ enum ProblemAdvice {
         "copy-missing": "see pingctl status",
         "delivery-failed": "see pingctl doctor",
         "head-too-large": "send fewer or shorter headers",
+        "hostname-not-allowed": "see pingd --public-domain",
         "holder-unavailable": "try again, or see why with pingctl status",
         "idempotency-key-reused": "use a new --idempotency-key for each message",
         "instance-of-settings": "change the settings of pingd, or use another id",

@@ -22,6 +22,7 @@ enum ServiceRuleText {
     {
         var rules: [ServiceName: MemberRule] = [:]
         _ = try node.pairs { key, members throws(SettingError) in
+            guard !key.isEmpty || !members.isEmpty else { throw .empty }
             let service: ServiceName = try InstanceScope(key).whole(like: "MEMBERS")
             guard !members.isEmpty else {
                 let problem: String = "the rule for \(service) names no member"

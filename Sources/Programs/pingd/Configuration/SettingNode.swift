@@ -54,7 +54,7 @@ struct SettingNode: Sendable {
         below path: [String] = [],
         differ: ([String], Origin, Origin) throws(StartFailure) -> Void = { _, _, _ in }
     ) throws(StartFailure) {
-        isMixed = isMixed || other.isMixed || !isEmpty && !other.isEmpty
+        isMixed = isMixed || other.isMixed || origin != other.origin
         if items.isEmpty {
             items = other.items
         } else if let theirs = other.items.first, other.texts != texts {

@@ -54,12 +54,11 @@ struct HostnameReview: Sendable {
         let owners: [HostnameClaims.Claim] = known.owners
         var notes: [String] = []
         for claim in claims {
-            let step: String = SiteFacts.Unserved.stepToAllow(claim.host)
             if lists.isEmpty {
+                let step: String = SiteFacts.Unserved.stepToAllow(claim.host)
                 notes.append("No gateway is known that serves \(claim.host); \(step).")
             } else if isOutside(claim) {
-                let detail: String = "No gateway allows the hostname \(claim.host); \(step)."
-                throw Problem(.forbidden, "hostname-not-allowed", detail)
+                throw .hostnameNotAllowed(claim.host)
             } else if let owner = owners.first(where: { $0.host == claim.host }), owner != claim {
                 notes.append(
                     "\(claim.host) stays with the service \(owner.service), which has announced it "
@@ -70,5 +69,13 @@ struct HostnameReview: Sendable {
             }
         }
         return notes
+    }
+}
+
+extension Problem {
+    static func hostnameNotAllowed(_ host: String) -> Problem {
+        let step: String = SiteFacts.Unserved.stepToAllow(host)
+        let detail: String = "No gateway allows the hostname \(host); \(step)."
+        return Problem(.forbidden, "hostname-not-allowed", detail)
     }
 }

@@ -130,7 +130,7 @@ final class RateLimiter: Sendable {
             if state.entries.isEmpty {
                 state.entries = Array(repeating: Entry(), count: sets * Self.setSize)
             }
-            let first: Int = Int(counter.key.magnitude % UInt(sets)) * Self.setSize
+            let first = Int(counter.key.magnitude % UInt(sets)) * Self.setSize
             var lightest: (index: Int, weight: Int32) = (first, Self.limited)
             for index in first..<first + Self.setSize {
                 let entry: Entry = state.entries[index]
