@@ -174,7 +174,8 @@ ROWS = [
     *(Row(f"CPU for a call {title}", "calls", what, "us", "nats", ratio_at_most=2)
       for what, title in [("alone", "of 100 bytes, one client"), ("small", "of 100 bytes"),
                           ("large", "of 100 kB")]),
-    *(Row(f"CPU for an event {title}", "events", what, "us", "nats", ratio_at_most=2)
+    *(Row(f"CPU for an event {title}", "events", what, "us", peer, ratio_at_most=2)
+      for peer in ("nats", "redis")
       for what, title in [("to-1", "to 1 subscriber"), ("to-100", "to 100 subscribers"),
                           ("to-1000", "to 1,000 subscribers"), ("large", "of 10 kB")]),
     *(Row(f"CPU of pingctl {title}", "pingctl", what, "ms", "curl", ratio_at_most=2)
@@ -374,7 +375,7 @@ ROWS = [
 GAINS = ("rate", "pings", "detoured")
 NAMES = {"api": "the HTTP API",
          "go": "Go gateway", "loop": "bare loop in C", "nginx": "nginx", "pingd": "pingd",
-         "nats": "NATS", "postgres": "PostgreSQL", "haproxy": "haproxy",
+         "nats": "NATS", "redis": "Redis", "postgres": "PostgreSQL", "haproxy": "haproxy",
          "unwatched": "no crash detection", "caddy": "Caddy", "plain": "no rules",
          "single": "one thread", "dnsmasq": "dnsmasq", "curl": "curl",
          "direct": "no detours", "straight": "straight connection",

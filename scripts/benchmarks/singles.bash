@@ -1,18 +1,28 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Measures single calls and events beside NATS, and pingctl beside curl; sourced by scripts/bench,
-# after batches.bash.
+# Measures single calls and events beside NATS and Redis, and pingctl beside curl; sourced by
+# scripts/bench, after batches.bash.
 # shellcheck disable=SC2154 # scripts/bench and its other parts set the variables.
 
-# run_two KIND: two nodes with default settings, or two NATS servers.
+# run_two KIND: two nodes with default settings, two NATS servers, or Redis with a replica.
 run_two() {
     if [[ $1 == nats ]]; then
         new_stores
         run_nats peer 0 1
         run_nats sender 1 0
+    elif [[ $1 == redis ]]; then
+        run_redis $((base + to_http + 1))
+        run_redis $((base + to_http)) --replicaof 127.0.0.1 $((base + to_http + 1))
     else
         run_pair "$1"
     fi
+}
+
+# run_redis PORT OPTION...
+run_redis() {
+    redis-server --bind 127.0.0.1 --port "$@" --dir "$scratch" --save '' \
+        --repl-diskless-sync-delay 0 > "$scratch/redis-$1.log" 2>&1 &
+    started+=($!)
 }
 
 # send_singles KIND NAME OPTION...: prints the microseconds of CPU that both servers need for one.

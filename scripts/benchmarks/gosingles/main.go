@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Sends single events or calls from one server to another, of pingd or of NATS, and prints how many
-// it has completed. It fails if one is lost. scripts/benchmarks/singles.bash runs it.
+// Sends single events or calls from one server to another, of pingd, NATS or Redis, and prints how
+// many it has completed. It fails if one is lost. scripts/benchmarks/singles.bash runs it.
 package main
 
 import (
@@ -35,7 +35,7 @@ func must(err error) {
 }
 
 func main() {
-	kind := flag.String("kind", "pingd", "pingd or nats")
+	kind := flag.String("kind", "pingd", "pingd, nats or redis")
 	subscribers := flag.Int("subscribers", 0, "send events to so many; without any, make calls")
 	size := flag.Int("size", 100, "bytes of an event, or of a call and its reply")
 	senders := flag.Int("senders", 8, "clients that send at once")
@@ -48,6 +48,8 @@ func main() {
 	switch *kind {
 	case "nats":
 		servers = newNATS(*from, *to)
+	case "redis":
+		servers = newRedis(*from, *to)
 	default:
 		servers = newPingd(*from, *to)
 	}

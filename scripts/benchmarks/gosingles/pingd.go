@@ -44,7 +44,10 @@ func (p *pingd) post(url string, body []byte) []byte {
 func (p *pingd) publish(payload []byte) { p.post(p.from+"/events/bench", payload) }
 
 func (p *pingd) subscribe(heard func()) {
-	lines := bufio.NewScanner(succeeded(p.client.Get(p.to + "/events?name=bench")))
+	lines := bufio.NewScanner(succeeded(p.client.Get(p.to + "/events/bench")))
+	// Each subscription begins with a gap.
+	for lines.Scan() && len(lines.Bytes()) > 0 {
+	}
 	go func() {
 		for lines.Scan() && !bytes.Equal(lines.Bytes(), []byte("event: gap")) {
 			if bytes.HasPrefix(lines.Bytes(), []byte("data:")) {
