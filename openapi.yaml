@@ -2305,8 +2305,9 @@ paths:
 
         - `forgotten`: newer events have replaced them. The node keeps 10,000, at most 16 MiB, each
           of messages, pings and pongs, receipts, user events, and news of members and services.
-          With `undelivered`, user events may have been lost before they reached this node. Such a
-          gap has a number of its own, and goes to the clients that read `user-event`
+          With `undelivered`, user events may have been lost before they reached this node, as
+          when a member has died. Such a gap has a number of its own, and goes to the clients that
+          read `user-event`
         - `restarted`: the node has restarted since. You have missed no event if your last stream
           ended with the comment `end of run N`, and this one begins with `follows run N`
         - `unknown-number`: this node has never used that number, so it does not know whether events
@@ -2345,7 +2346,8 @@ paths:
         - name: name
           in: query
           description: >-
-            Only the user events of this name, and the other events that `types` lists. Repeatable.
+            Only the user events of this name, and the other events that `types` lists. A last `*`
+            makes it a prefix. Repeatable.
           schema: { type: array, items: { type: string, minLength: 1 } }
           style: form
           explode: true
@@ -2373,13 +2375,95 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /subscriptions:
+    get:
+      operationId: listSubscriptions
+      summary: List the names that clients of this node subscribe to
+      description: >-
+        Counts the open streams of `/events/{name}`, and those of `/events` that ask for user events
+        by `name` or `types`.
+      tags: [messages]
+      responses:
+        '200':
+          description: The subscriptions, sorted by name.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [subscriptions]
+                properties:
+                  subscriptions:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, subscribers]
+                      properties:
+                        name: { type: string, description: 'A name, or a prefix with `*`.' }
+                        subscribers: { type: integer }
+              example: { subscriptions: [{ name: 'cache.*', subscribers: 2 }] }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /events/{name}:
+    get:
+      operationId: subscribe
+      summary: Subscribe to the events of a name or prefix (server-sent events)
+      description: |
+        A stream of `text/event-stream` that does not end. Each user event comes without a type, so
+        `onmessage` of an `EventSource` gets it; its `data:` is a `UserEvent`. The only other type is
+        `gap`, with a `Gap`: you may have missed events, so rebuild your state.
+
+        A stream without `Last-Event-ID` begins with the gap `new`. With an id of this node it goes
+        on after that event. With any other id it begins with the gap `unknown-number`, and only new
+        events follow. The other reasons, the charset and the limits are those of `GET /events`.
+      tags: [messages]
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: The name of the events, or the beginning of their names and a last `*`.
+          schema:
+            type: string
+            minLength: 1
+            maxLength: 255
+            pattern: '^(?!_serf_)[^*\x00-\x1F\x7F]*\*?$'
+          example: deploy
+        - name: Last-Event-ID
+          in: header
+          description: The `id:` of the last event that you have seen. Libraries send it by themselves.
+          schema: { type: string }
+          example: 116kaks-1795384800000042
+      responses:
+        '200':
+          description: The stream.
+          content:
+            text/event-stream:
+              schema:
+                type: object
+                required: [id, data]
+                properties:
+                  event: { type: string }
+                  id: { type: string }
+                  data: { type: string }
+                  retry: { type: integer }
+              example:
+                id: 116kaks-1795384800000043
+                data: '{"at":"2026-11-22T22:00:01.250Z","name":"cache.drop","from":"web1","bytes":2,"text":"17","base64":"MTc="}'
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
     post:
       operationId: sendEvent
       summary: Send an event to all members
       description: |
         An event has a name and a payload. The body is the payload, whatever its type. Every member
-        gets the event once, as a `user-event` of `/events`, this node included.
+        gets the event once, this node included, and passes it to the subscribers of its name. It is
+        also a `user-event` of `/events`.
 
         In a Serf cluster (`pingd --serf`), this is a Serf event, so Serf's agents get it too. Name
         and payload then have about 480 bytes together. In other clusters, it goes to all pingd
@@ -2724,6 +2808,7 @@ paths:
         - name: member
           in: path
           required: true
+          description: A member's name, or `*` for the one that the parameters choose, by default the nearest.
           schema: { type: string, minLength: 1, pattern: '^[^\x00-\x1F\x7F]+$' }
           example: node2
         - name: method
@@ -4794,12 +4879,13 @@ components:
       in: path
       required: true
       description: >-
-        The event's name, at most 255 bytes. Names that begin with `_serf_` are reserved for Serf.
+        The event's name, at most 255 bytes and without `*`. Names that begin with `_serf_` are
+        reserved for Serf.
       schema:
         type: string
         minLength: 1
         maxLength: 255
-        pattern: '^(?!_serf_)[^\x00-\x1F\x7F]+$'
+        pattern: '^(?!_serf_)[^*\x00-\x1F\x7F]+$'
       example: deploy
     KeyScope:
       name: scope
@@ -7288,7 +7374,7 @@ components:
       description: The data of an event of type `gap`.
       required: [reason]
       properties:
-        reason: { type: string, enum: [forgotten, too-slow, restarted, unknown-number] }
+        reason: { type: string, enum: [forgotten, too-slow, restarted, unknown-number, new] }
         first: { type: integer, format: int64, description: The first number that is missing. }
         last: { type: integer, format: int64, description: The last number that is missing. }
         undelivered:

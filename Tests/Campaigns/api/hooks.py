@@ -16,6 +16,7 @@ import urllib.request
 
 import schemathesis
 from schemathesis.generation import GenerationMode
+from schemathesis.openapi.checks import UseAfterFree
 
 from api import events
 
@@ -86,8 +87,14 @@ def filter_case(context, case):
             broken == "name" and case.path in ("/members", "/sd/prometheus", "/events")):
         if broken == "name" or not query.get("meta"):
             return False
-    if broken == "Last-Event-ID" and not (case.headers or {}).get("Last-Event-ID"):
+    if broken == "Last-Event-ID" and (
+            case.path != "/events" or not (case.headers or {}).get("Last-Event-ID")):
         return False
+    # A star is no part of an event's name, which the released description does not say.
+    if case.path.startswith("/events"):
+        named = urllib.parse.unquote(str([query.get("name"), case.path_parameters]))
+        if "*" in named or "_serf_" in str(query):
+            return False
     # Parameters of another node's paths are described with those paths; these need their own.
     if case.path == "/nodes/{name}/{path}" and case.path_parameters.get("path") in ("owner", "rtt"):
         return False
@@ -119,10 +126,16 @@ def filter_case(context, case):
 
 
 @schemathesis.hook
+def filter_failure(context, failure, case, response):
+    """A queue has its settings and lists after a DELETE too, which only resets or empties them."""
+    return not (isinstance(failure, UseAfterFree) and case.path.startswith("/queues/"))
+
+
+@schemathesis.hook
 def before_call(context, case, kwargs):
     """Waits are short here: what is looked at is the answer, not the waiting. Parameters of /send
     are for bodies that are not JSON. Only a packet may be empty."""
-    if case.path == "/events":
+    if case.path.startswith("/events") and case.method.upper() == "GET":
         # A stream has no end: it is read until it is silent for so long, or 20 events have come.
         kwargs["timeout"] = (30, 1)
     # Another member may be out of reach by now, since keys and joins are asked for too.

@@ -155,10 +155,10 @@ class OpenAPIPythonClient:
         response = function(client=self.client, **arguments)
         return response.status_code, response.parsed
 
-    def first_events(self, operation):
+    def first_events(self, operation, given):
         module = importlib.import_module(self.function(operation).__module__)
         # pylint: disable-next=protected-access
-        with self.client.get_httpx_client().stream(**module._get_kwargs(after=0)) as response:
+        with self.client.get_httpx_client().stream(**module._get_kwargs(**given)) as response:
             return next(response.iter_text())
 
 
@@ -180,11 +180,12 @@ class OpenAPIGenerator:
         except self.package.ApiException as error:
             return error.status, error.data or error.reason
 
-    def first_events(self, operation):
-        response = self.function(operation, "_without_preload_content")(after=0)
+    def first_events(self, operation, given):
+        response = self.function(operation, "_without_preload_content")(**given)
         return response.readline().decode()
 
 
+STREAMS = {"watchEvents": {"after": 0}, "subscribe": {"name": "cache.*"}}
 CLIENTS = {"openapi-python-client": OpenAPIPythonClient, "openapi-generator": OpenAPIGenerator}
 
 
@@ -221,8 +222,8 @@ def main():
         name = operation["operationId"]
         count += 1
         try:
-            if name == "watchEvents":
-                if "retry:" not in client.first_events(operation):
+            if name in STREAMS:
+                if "retry:" not in client.first_events(operation, STREAMS[name]):
                     failures.append(f"{name}: the stream does not begin with retry:")
                 continue
             function = client.function(operation)

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Installs the clients of SQS, moto to compare with, and the Django of its recipe, from PyPI
+# Installs the clients of SQS, moto to compare with, and the packages of the recipes, from PyPI
 # into .build/sqs.
 set -eu
 cd "$(dirname "$0")/../../.."

@@ -65,6 +65,7 @@ import Testing
         let endings = [
             "refused_total", "ended_total", "_timestamp_seconds", "service_instances",
             "pingd_findings", "goaways_total", "_trouble", "_troubles_omitted", "_trouble_info",
+            "events_published_total", "user_events_received_total",
         ]
         let ofUse =
             #/_(service|instance|site)_(requests|errors|response|flaps|missing|crash)|_job_queue_/#

@@ -18,6 +18,8 @@ final class EventReader {
     private let connection: TestConnection
     private var content: [UInt8] = []
     private(set) var hasEnded = false
+    /// What a browser would send as `Last-Event-ID`.
+    private(set) var lastID = ""
 
     init(_ address: String, _ target: String = "/events", fields: [String] = []) throws {
         connection = try TestConnection(address)
@@ -33,7 +35,7 @@ final class EventReader {
             if let split = content.firstRange(of: end) {
                 let text = String(decoding: content[..<split.lowerBound], as: UTF8.self)
                 content.removeSubrange(..<split.upperBound)
-                return Self.event(text)
+                return event(text)
             }
             guard !hasEnded else { return nil }
             let chunk = try connection.chunk()
@@ -51,7 +53,7 @@ final class EventReader {
         return events
     }
 
-    private static func event(_ text: String) -> Event {
+    private func event(_ text: String) -> Event {
         var event = Event()
         for line in text.utf8.split(separator: UInt8(ascii: "\n")) {
             // A comment begins with the colon.
@@ -60,7 +62,7 @@ final class EventReader {
             let value = String(line[line.index(after: colon)...].drop { $0 == 0x20 }) ?? ""
             switch String(line[..<colon]) {
             case "event": event.type = value
-            case "id": event.id = UInt64(value)
+            case "id": (event.id, lastID) = (UInt64(value), value)
             case "data": event.data = value
             default: break
             }

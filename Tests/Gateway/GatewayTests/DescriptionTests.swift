@@ -89,7 +89,7 @@ import Testing
                 let request = operation.replacing(#/{\w+}/#, with: "nobody")
                 let parts = request.split(separator: " ")
                 // The answer with events has no end to wait for; its head has.
-                let method = parts[1] == "/events" ? "HEAD" : parts[0].uppercased()
+                let method = operation.hasPrefix("get /events") ? "HEAD" : parts[0].uppercased()
                 let answer = try served.ask("\(method) \(parts[1])", body: [])
                 #expect(method != "HEAD" || answer.status == 200, "\(operation)")
                 let code = try? answer.decoded(ProblemBody.self).code
@@ -143,7 +143,7 @@ import Testing
             [
                 .noSuchService("a", among: []), .notProxied(name),
                 .noSuchInstance("a", of: "a"), .notRegistrable("a"), .instanceOfSettings(.upstream),
-                .instancesNotStored,
+                .instancesNotStored, .hostnameNotAllowed("a"),
                 .instancesNotKnown(name, at: ["a"]), .notAnnounced("a", limit: 1),
                 .noHealthyInstance(Service(name, instances: [])),
             ]

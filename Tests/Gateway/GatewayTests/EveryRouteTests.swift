@@ -152,7 +152,7 @@ import Testing
             ]
             // The answer with events has no end to wait for; its head has.
             for (method, path) in try Self.ownRequests() + others
-            where (method, path) != ("GET", "/events") {
+            where method != "GET" || !path.hasPrefix("/events") {
                 let answer = try served.ask("\(method) \(path)")
                 let isPage = pages.contains(path) && answer.status == 200
                 let expected = isPage ? "no-cache" : "no-store"
@@ -168,7 +168,7 @@ import Testing
                 let head = try served.ask("HEAD \(path)\(query)")
                 #expect(head.body.isEmpty, "\(path)")
                 // The answer with events has no end to wait for.
-                guard path != "/events" else {
+                guard !path.hasPrefix("/events") else {
                     #expect(head.status == 200)
                     continue
                 }

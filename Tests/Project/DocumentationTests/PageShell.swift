@@ -34,6 +34,7 @@ final class PageShell {
                 "PATH": "\(programs):\(Repository.file(".build/sqs/commands").path):"
                     + "\(inherited["PATH"] ?? "/usr/bin:/bin"):/usr/sbin:/sbin",
                 "HOME": folder.path, "TMPDIR": folder.path, "LANG": "C.UTF-8",
+                "NODE_PATH": "/usr/share/nodejs",
             ],
             input: .open
         )

@@ -27,6 +27,15 @@ const paintFigures = () => {
   if (report !== null) paintReport();
 };
 
+/* The node counts user events by their names. */
+const eventCounts = () => {
+  const sum = kind => Object.entries(report.counters)
+    .reduce((all, [name, count]) => all + (name.startsWith(`user-events-${kind}-`) ? count : 0), 0);
+  const subscriptions = report.queues["event-subscriptions"] ?? 0;
+  return sum("received") + subscriptions === 0 ? "" : `. Events: ${compact(sum("published"))
+  } published, ${compact(sum("received"))} received, ${plural(subscriptions, "subscription")}`;
+};
+
 const paintReport = () => {
   const count = name => counted(report, name);
   const received = rates?.received ?? samples.newest("receivedPerSecond");
@@ -35,7 +44,8 @@ const paintReport = () => {
     sent === null ? "" : `in, ${rate(sent)} out`);
   const failed = count("messages-failed");
   put($("t-messages-more"), `${compact(count("inbox-messages-received"))} received, ${
-    compact(count("messages-sent"))} sent, ${failed > 0 ? compact(failed) : "none"} failed`);
+    compact(count("messages-sent"))} sent, ${failed > 0 ? compact(failed) : "none"} failed${
+    eventCounts()}`);
   const losses = samples.dropped();
   big("t-drops", losses === null ? "–" : compact(losses.count),
     losses === null ? "" : `in the last ${losses.range}`);

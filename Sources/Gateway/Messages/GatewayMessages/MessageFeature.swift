@@ -30,6 +30,7 @@ package final class MessageFeature: NodeFeature {
     private let receiver: OutboxReceiver
     private let events: EventOutbox
     private let gossip: SerfEventSender
+    private let senders: SenderWatch
     /// The queries that wait for an application.
     private let queries: CallBroker
 
@@ -54,6 +55,7 @@ package final class MessageFeature: NodeFeature {
         let unfinished = feed.userEvents.marks.unfinishedOutbox
         events = EventOutbox(access, journal: feed.userEvents.journal, unfinished: unfinished)
         gossip = SerfEventSender(access)
+        senders = SenderWatch(access, feed)
         queries = CallBroker(expectsWorkersUntil: access.roster.startup.end)
     }
 
@@ -62,6 +64,7 @@ package final class MessageFeature: NodeFeature {
     package func add(to router: inout Router) {
         UserEventRoute(access: access, feed: feed, outbox: events, gossip: gossip, keys: keys)
             .add(to: &router)
+        SubscriptionRoute(feed: feed, node: access.roster.localName).add(to: &router)
         WorkerRoute(work: .queries, broker: queries).add(to: &router)
         QueryRoute(access: access, asker: QueryAsker(access)).add(to: &router)
         SendRoute(access: access, receipts: receipts, keys: keys, outbox: outbox).add(to: &router)
@@ -85,7 +88,7 @@ package final class MessageFeature: NodeFeature {
         let all: [Readings] = [
             consumers?.readings ?? ConsumerQueue.noReadings, outbox?.readings ?? Outbox.noReadings,
             receipts.readings, keys.readings, calls.readings(CallBroker.callMetrics),
-            receiver.readings, queries.readings(CallBroker.queryMetrics),
+            receiver.readings, queries.readings(CallBroker.queryMetrics), feed.use.readings,
         ]
         return all.reduce(feed.readings, +)
     }
@@ -94,6 +97,7 @@ package final class MessageFeature: NodeFeature {
     package func membersChanged() {
         outbox?.membersChanged()
         events.membersChanged()
+        senders.membersChanged()
     }
 
     package func start() { outbox?.start() }

@@ -170,7 +170,7 @@ package struct EventLog: Equatable, Sendable {
         let newest = next - 1
         guard let after else { return (newest, nil) }
         guard after <= newest else {
-            return (newest, EventGap(reason: .unknownNumber, missing: nil, place: newest))
+            return (newest, EventGap(.unknownNumber, at: newest))
         }
         let seen = after == 0 ? first - 1 : after
         let gap: EventGap? = gap(seen < first - 1 ? .restarted : .forgotten, after: seen, types)
@@ -194,17 +194,18 @@ package struct EventLog: Equatable, Sendable {
 
     /// Appends the next events of these types to `content`, until that has grown by `room` bytes.
     ///
-    /// Of the events that have a name, only those in `names` are appended, unless it is empty.
+    /// Of the events that have a name, only those that the reader `wants` go to `write`.
     /// `told` is the last missing event of which the reader knows.
     /// `appended` receives the number of each message that is appended with its payload.
     /// `render` returns the frame of a message, given the number of its event.
     package mutating func read(
         from place: inout UInt64,
         _ types: EventTypes,
-        names: Set<String> = [],
         told: UInt64 = 0,
         into content: inout [UInt8],
         room: Int,
+        wants: (_ name: String) -> Bool = { _ in true },
+        write: (_ frame: [UInt8], _ content: inout [UInt8]) -> Void = { $1 += $0 },
         appended: (UInt64) -> Void = { _ in },
         render: (InboxPage.Entry, _ id: UInt64) -> [UInt8]
     ) -> Reading {
@@ -230,14 +231,14 @@ package struct EventLog: Equatable, Sendable {
             let entry: Entry = rooms[number].queue.elements[index]
             place = entry.id
             guard !entry.types.isDisjoint(with: types) else { continue }
-            if !names.isEmpty, let name = entry.name, !names.contains(name) { continue }
+            if let name = entry.name, !wants(name) { continue }
             if let message = entry.message { appended(message) }
             switch entry.content {
-            case .frame(let frame): content.append(contentsOf: frame)
+            case .frame(let frame): write(frame, &content)
             case .message(let message):
                 let frame = render(message, entry.id)
                 rooms[number].queue.update(at: index) { $0.content = .frame(frame) }
-                content.append(contentsOf: frame)
+                write(frame, &content)
             }
         }
         place = next - 1
@@ -312,6 +313,8 @@ package struct EventGap: Equatable, Sendable {
         case restarted
         /// The node has not given the reader's number to any event yet.
         case unknownNumber = "unknown-number"
+        /// The subscription has just begun, so its reader knows nothing of earlier events.
+        case new
     }
 
     package var reason: Reason
@@ -319,4 +322,11 @@ package struct EventGap: Equatable, Sendable {
     package var missing: ClosedRange<UInt64>?
     /// The place from which the reader continues.
     package var place: UInt64
+}
+
+extension EventGap {
+    /// A gap of which nobody knows the events.
+    package init(_ reason: Reason, at place: UInt64) {
+        self.init(reason: reason, missing: nil, place: place)
+    }
 }

@@ -61,7 +61,8 @@ struct EventsCommand: TableCommand {
     @Option(
         name: .customLong("event"),
         help: ArgumentHelp(
-            "Only the user events of this name, and what --types adds; repeatable.",
+            "Only the user events of this name or prefix, like 'cache.*', and what --types "
+                + "adds; repeatable.",
             valueName: "name"
         )
     )

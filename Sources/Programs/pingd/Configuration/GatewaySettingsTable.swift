@@ -21,7 +21,8 @@ enum HTTPSettings: SettingGroup {
                 "File of API tokens, one per line. Requests must present one, except for "
                     + "/healthz and /readyz. To "
                     + "limit a token, say after it what it may use: TOKEN read,send, "
-                    + "TOKEN service=api,shop, TOKEN deploy=shop or TOKEN queue=orders. Lines "
+                    + "TOKEN service=api,shop, TOKEN deploy=shop, TOKEN queue=orders or "
+                    + "TOKEN event=chat.*. Lines "
                     + "that begin with # are comments. Beyond loopback, the API requires this "
                     + "or --http-tls-client-ca."
             ),

@@ -8,13 +8,21 @@ import TextForms
 
 /// Reads what a token or a user may do.
 extension Grant {
-    /// Reads `read,send`, `service=api,shop`, `queue=orders`, or `read deploy=shop`.
+    /// Reads `read,send`, `service=a,b`, `queue=orders`, `event=chat.*` or `read deploy=shop`.
     init(_ text: String) throws(SettingError) {
         let parts: [String] = text.parts(separatedBy: "=", atMost: 2)
         if parts.count == 2, parts[0] == "service" {
             self.init(services: try Self.services(in: parts[1]))
         } else if parts.count == 2, parts[0] == "queue" {
             self.init(queues: try Self.queues(in: parts[1]))
+        } else if parts.count == 2, parts[0] == "event" {
+            let patterns: [EventPattern?] = parts[1].parts(separatedBy: ",").map {
+                .init($0.trimmed)
+            }
+            guard !patterns.contains(nil) else {
+                throw SettingError("no event matches", nextStep: "write \(EventPattern.rule)")
+            }
+            self.init(events: Set(patterns.compactMap(\.self)))
         } else if parts.count == 2, parts[0].hasSuffix("deploy") {
             let others: String = parts[0].dropLast("deploy".count).trimmed
             self.init(
@@ -31,13 +39,9 @@ extension Grant {
             return permissions
         }
         let step: String =
-            if text.contains("queue") {
-                "to limit a client to queues, write only queue=NAME,NAME"
-            } else if text.contains("service") {
-                "to limit a client to services, write only service=NAME,NAME"
-            } else {
-                "choose from read,send,operate, and write a comment on its own line"
-            }
+            ["queue", "service", "event"].first { text.contains($0) }
+            .map { "to limit a client to \($0)s, write only \($0)=NAME,NAME" }
+            ?? "choose from read,send,operate, and write a comment on its own line"
         throw SettingError("the permissions are unknown", nextStep: step)
     }
 

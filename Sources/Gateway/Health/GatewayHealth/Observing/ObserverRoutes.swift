@@ -26,7 +26,7 @@ package struct ObserverRoutes: Sendable {
         ("/certificates/{host}/renew", .operate),
         ("/leave/preview", .operate), ("/consumers/{name}/preview", .operate),
         ("/requests", .read), ("/queues", .read), ("/queues/{path...}", .read),
-        ("/jobs/{path...}", .operate),
+        ("/jobs/{path...}", .operate), ("/subscriptions", .read),
     ]
 
     package let sampler: Sampler

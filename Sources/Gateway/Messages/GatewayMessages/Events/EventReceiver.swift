@@ -28,6 +28,8 @@ final class EventReceiver: Sendable {
     let marks: EventMarks
     let journal: JournalStore?
     private let positions: Mutex<[String: EventMarks.Position]>
+    /// The members whose latest run has marked the end of its events.
+    let endedRuns = Mutex<Set<String>>([])
     private let isClosed = Atomic<Bool>(false)
     /// The mark of Serf's events in this run, and when it has last risen.
     private let serf = Mutex<(end: UInt64, time: ContinuousClock.Instant?)>((0, nil))
@@ -48,9 +50,15 @@ final class EventReceiver: Sendable {
             if isFull { positions = [:] }
             let (position, arrivals) = Self.read(batch, after: positions[sender])
             positions[sender] = position
+            if position.highest == Self.ended { endedRuns.withLock { _ = $0.insert(sender) } }
             after(.markEvents(of: sender, at: position, isOnly: isFull)) { show(arrivals) }
             return true
         }
+    }
+
+    /// Whether events of a member have come, but not the mark with which their run ends.
+    func isOpen(_ sender: String) -> Bool {
+        positions.withLock { $0[sender].map { $0.highest != Self.ended } ?? false }
     }
 
     /// Takes what a Serf cluster brings, on the gossip thread; calls `show` if it concerns readers.

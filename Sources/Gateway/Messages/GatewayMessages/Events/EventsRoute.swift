@@ -38,22 +38,16 @@ package struct EventsRoute: Sendable {
             throw refusal
         }
         let (place, gap) = feed.start(after: query.after, query.types)
-        let head = Response(
-            .ok,
-            fields: [
-                // Without the charset, Python's requests reads any `text/` as Latin-1.
-                "Content-Type": "text/event-stream; charset=utf-8", "Cache-Control": "no-store",
-                // Some reverse proxies collect a response before they forward it; events would
-                // wait.
-                "X-Accel-Buffering": "no",
-            ],
-            body: feed.continuation(gap, query.types) + EventFrame.opening(at: place, gap)
+        let head: Response = EventFrame.head(
+            feed.continuation(gap, query.types) + EventFrame.opening(at: place, gap)
         )
+        let ticket: EventUse.Ticket? = query.subscribes.map(feed.use.subscribe)
         let feed = feed
         let isPeeking = query.isPeeking || request.method == .head
         return .stream(
             head,
             ResponseStream(on: feed.eventTopic, from: place) { place, content, occasion in
+                defer { withExtendedLifetime(ticket) {} }
                 guard case .room(let bytes) = occasion else {
                     content += EventFrame.heartbeat(at: place)
                     return .wait
@@ -62,11 +56,13 @@ package struct EventsRoute: Sendable {
                 let reading = feed.read(
                     from: &place,
                     query.types,
-                    names: query.names,
                     told: gap?.missing?.upperBound ?? 0,
                     into: &content,
                     room: bytes,
-                    isPeeking: isPeeking
+                    isPeeking: isPeeking,
+                    wants: { name in
+                        query.names.isEmpty || query.names.contains { $0.matches(name) }
+                    }
                 )
                 switch reading {
                 case .caughtUp:
@@ -115,9 +111,16 @@ struct EventsQuery: Equatable, Sendable {
     var after: UInt64?
     var types = EventTypes.all
     /// The user events that the client wants; empty for all.
-    var names: Set<String> = []
+    var names: Set<EventPattern> = []
     /// Whether the client only looks, so that durable messages go on waiting for their reader.
     var isPeeking: Bool = false
+
+    /// The patterns of a client that has asked for user events, and not only for all events.
+    var subscribes: Set<EventPattern>? {
+        guard names.isEmpty else { return names }
+        guard types != .all, types.contains(EventTypes(.userEvent)) else { return nil }
+        return EventPattern("*").map { [$0] }
+    }
 
     /// A browser that reconnects repeats the first address and adds `Last-Event-ID`, which
     /// therefore has precedence over `after`.
@@ -129,10 +132,7 @@ struct EventsQuery: Equatable, Sendable {
         for text in fields.values(of: "Last-Event-ID") where !text.isEmpty {
             after = try SequenceText.read(text, field: "Last-Event-ID")
         }
-        names = Set(query.all("name"))
-        guard !names.contains("") else {
-            throw .invalidRequest(field: "name", reason: "name is empty; write that of an event.")
-        }
+        names = Set(try query.all("name").map(EventName.pattern))
         if !names.isEmpty { types = EventTypes(.userEvent) }
         let lists = query.all("types")
         guard !lists.isEmpty else { return }
@@ -153,6 +153,17 @@ struct EventsQuery: Equatable, Sendable {
 
 /// Pieces of a `text/event-stream` (HTML Living Standard, server-sent events).
 enum EventFrame {
+    /// The response, with the beginning of its stream.
+    static func head(_ opening: [UInt8]) -> Response {
+        let fields: HeaderFields = [
+            // Without the charset, Python's requests reads any `text/` as Latin-1.
+            "Content-Type": "text/event-stream; charset=utf-8", "Cache-Control": "no-store",
+            // Some reverse proxies collect a response before they forward it; events would wait.
+            "X-Accel-Buffering": "no",
+        ]
+        return Response(.ok, fields: fields, body: opening)
+    }
+
     /// One event; `data` is JSON and has no line feed.
     static func event(_ type: EventType, id: UInt64, data: [UInt8]) -> [UInt8] {
         var frame: [UInt8] = []

@@ -61,6 +61,7 @@ package final class Feed: Sendable {
     let eventTopic = Topic()
     let inboxTopic = Topic()
     let userEvents: EventReceiver
+    let use = EventUse()
     private let state: Mutex<State>
     let journal: JournalStore?
     let inboxStore: InboxStore?
@@ -352,11 +353,12 @@ package final class Feed: Sendable {
     func read(
         from place: inout UInt64,
         _ types: EventTypes,
-        names: Set<String> = [],
         told: UInt64 = 0,
         into content: inout [UInt8],
         room: Int,
-        isPeeking: Bool = true
+        isPeeking: Bool = true,
+        wants: (_ name: String) -> Bool = { _ in true },
+        write: (_ frame: [UInt8], _ content: inout [UInt8]) -> Void = { $1 += $0 }
     ) -> EventLog.Reading {
         var messages: [UInt64] = []
         defer { noteFetch(of: messages) }
@@ -367,10 +369,11 @@ package final class Feed: Sendable {
             state.log.read(
                 from: &place,
                 types,
-                names: names,
                 told: told,
                 into: &content,
                 room: room,
+                wants: wants,
+                write: write,
                 appended: { if !isPeeking { messages.append($0) } },
                 render: { entry, id in
                     let body = MessageBody(entry.message, sequence: entry.sequence)

@@ -25,6 +25,12 @@ struct UserEventRoute: Sendable {
 
     private func send(_ request: Request) throws(Problem) -> Handling {
         let name = try EventName.read(request)
+        guard !name.utf8.contains(UInt8(ascii: "*")) else {
+            throw .invalidRequest(
+                field: "name",
+                reason: "Only a subscriber can write *; give the event its whole name."
+            )
+        }
         try request.query.allow("coalesce")
         let coalesces: Bool = try request.query.flag("coalesce") ?? false
         guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
@@ -49,7 +55,7 @@ struct UserEventRoute: Sendable {
     private func prepareAndSend(_ event: UserEvent) async throws(Problem) -> Response {
         let others = try access.roster.complete().otherLiveMembers.count
         guard !access.node.speaksSerf else {
-            return Self.response(to: event, members: others, time: try await gossip.send(event))
+            return accept(event, members: others, time: try await gossip.send(event))
         }
         await outbox.prepare()
         return try sendOverLanes(event)
@@ -58,14 +64,15 @@ struct UserEventRoute: Sendable {
     private func sendOverLanes(_ event: UserEvent) throws(Problem) -> Response {
         let members = try outbox.send(event)
         feed.hear(event, from: access.roster.localName)
-        return Self.response(to: event, members: members)
+        return accept(event, members: members)
     }
 
-    private static func response(
-        to event: UserEvent,
+    private func accept(
+        _ event: UserEvent,
         members: Int,
         time: UInt64? = nil
     ) -> Response {
+        feed.use.notePublished(event.name.text)
         let body = EventResultBody(
             name: event.name.text,
             bytes: event.payload.count,

@@ -26,8 +26,12 @@ extension Feed {
             body.text = String(validating: event.payload, as: UTF8.self)
             body.base64 = Base64.encode(event.payload)
         }
+        use.noteReceived(body.name)
         append(.userEvent, body, named: body.name)
     }
+
+    /// Tells the readers that user events may not have reached this node.
+    func noteGap(from sender: String?) { append(.gap, GapBody(undeliveredFrom: sender)) }
 
     /// Adds the events of another member's `EventOutbox`, each once.
     func receiveEvents(_ bytes: [UInt8], _ request: CallRequest) async throws(CallError)
@@ -61,7 +65,7 @@ extension Feed {
         for arrival in arrivals {
             switch arrival {
             case .event(let event): hear(event, from: sender)
-            case .gap: append(.gap, GapBody(undeliveredFrom: sender))
+            case .gap: noteGap(from: sender)
             }
         }
     }
@@ -69,6 +73,17 @@ extension Feed {
 
 /// The names of user events and of queries.
 enum EventName {
+    /// Reads what a client subscribes to.
+    static func pattern(_ text: String) throws(Problem) -> EventPattern {
+        guard let pattern = EventPattern(text), !Question(MemberName(text)).isInternal else {
+            throw .invalidRequest(
+                field: "name",
+                reason: "No event can match this; write \(EventPattern.rule)."
+            )
+        }
+        return pattern
+    }
+
     /// Returns the name in the path of a request; refuses those that Serf keeps for itself.
     static func read(_ request: Request) throws(Problem) -> String {
         let name = request.parameters["name"] ?? ""

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import GatewayAPI
 import HTTP1
 import HTTPServer
 import Reactor
@@ -186,6 +187,10 @@ package final class AccessPolicy: Sendable {
         guard grant.queues.isEmpty else {
             return !servesApplications(at: head.fields["Host"]) && grant.opensQueue(at: head.path)
                 ? nil : .notPermitted(beyond: grant.queues, of: "queue")
+        }
+        guard grant.events.isEmpty else {
+            return !servesApplications(at: head.fields["Host"]) && grant.opensEvents(at: head.path)
+                ? nil : .notPermitted(beyond: Set(grant.events.map(\.text)), of: "events")
         }
         guard let permission = head.group.flatMap({ Permission($0) }),
             !grant.permissions.contains(permission), !grant.deploys(head)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GatewayAPI
 import HTTPServer
 import Reactor
 import TextForms
@@ -13,17 +14,21 @@ package struct Grant: Equatable, Sendable {
     package var deployed: Set<String>
     /// The queues whose routes a client without permissions may use.
     package var queues: Set<String>
+    /// The user events that a client without permissions may publish and subscribe to.
+    package var events: Set<EventPattern>
 
     package init(
         _ permissions: Set<Permission> = [],
         services: Set<String> = [],
         deployed: Set<String> = [],
-        queues: Set<String> = []
+        queues: Set<String> = [],
+        events: Set<EventPattern> = []
     ) {
         self.permissions = permissions
         self.services = services
         self.deployed = deployed
         self.queues = queues
+        self.events = events
     }
 
     package static let everything = Grant(Set(Permission.allCases))
@@ -33,6 +38,15 @@ package struct Grant: Equatable, Sendable {
         let path: [String] = head.path.parts(separatedBy: "/", atMost: 4)
         return head.group != .send && path.count > 2 && path[1] == "services"
             && deployed.contains(path[2].lowercased())
+    }
+
+    /// Whether the path is that of a name or a prefix within `events`.
+    func opensEvents(at path: String) -> Bool {
+        let parts: [String] = path.parts(separatedBy: "/", atMost: 3)
+        guard parts.count == 3, parts[1] == "events", let asked = EventPattern(parts[2]) else {
+            return false
+        }
+        return events.contains { $0.covers(asked) }
     }
 
     /// Whether the path is that of one of `queues`, or lies below it.
