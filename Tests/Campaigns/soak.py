@@ -19,8 +19,8 @@ from lab.campaign import SEED, Campaign, exit_code
 
 # The first one is the default.
 NAMES = ["load", "kills", "deploys", "one-host", "containers", "stack", "restarts", "certificates",
-         "proxies", "sqs", "crowd", "downloads", "churn", "doctor", "serf", "guest", "api",
-         "clients"]
+         "proxies", "events", "sqs", "crowd", "downloads", "churn", "doctor", "serf", "guest",
+         "api", "clients"]
 USAGE = """Usage: scripts/soak [--CAMPAIGN] [--pingd PROGRAM] [OPTION...] [--help]
 
 Builds pingd, and runs it among real programs, under load and faults. A campaign's own --help says
