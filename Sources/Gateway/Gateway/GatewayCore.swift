@@ -74,9 +74,10 @@ package final class GatewayCore: ObserverDelegate {
         observing = (source as? ClusterObserver).map { [roster, admission, server] in
             ObserverRoutes($0, roster, history, feed, admission, server, version: settings.version)
         }
-        history.connect(to: access?.node) { [weak roster] in
+        history.connect(to: access?.node) { [weak roster, weak messages = node?.messages] in
             roster?.wake()
             roster?.records.wake()
+            messages?.historyChanged()
         }
 
         var routes: Router = admission.makeRouter()

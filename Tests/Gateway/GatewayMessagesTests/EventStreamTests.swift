@@ -69,6 +69,19 @@ import Wire
         #expect(entries.allSatisfy { (try? SerfMessage($0.bytes)) == nil })
     }
 
+    @Test func `a member that returns after it was forgotten gets a gap`() {
+        func roster(_ members: [Member], version: UInt64) -> MemberSnapshot {
+            MemberSnapshot(version: version, localName: "node1", members: members)
+        }
+        let member = Member("db", meta: #"{"pingd":{"v":1}}"#)
+        var queue = EventQueue(identity: 1)
+        queue.follow(roster([member], version: 1))
+        queue.follow(roster([], version: 2))
+        for name in ["a", "b"] { queue.append(Self.event(name)) }
+        queue.follow(roster([member], version: 3))
+        #expect(Self.shown([queue.nextBatch(for: "db")].compactMap(\.self)) == "gap b")
+    }
+
     @Test func `a member that is away gets the newest 4096 events of any size, after a gap`() {
         func roster(_ state: Member.State, version: UInt64) -> MemberSnapshot {
             let member = Member("db", state, meta: #"{"pingd":{"v":1}}"#)

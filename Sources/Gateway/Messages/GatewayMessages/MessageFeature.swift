@@ -100,6 +100,9 @@ package final class MessageFeature: NodeFeature {
         senders.membersChanged()
     }
 
+    /// Follows a change that the node does not publish, such as a member that is forgotten.
+    package func historyChanged() { Task { senders.membersChanged() } }
+
     package func start() { outbox?.start() }
 
     /// Has the consumers that wait look into the inbox.

@@ -11,6 +11,7 @@ final class PingRun {
     private struct PingInFlight {
         let ping: PingTracker.Ping
         let transfer: Transfer
+        let sentAt: ContinuousClock.Instant = .now
     }
 
     /// Values that no game reaches by counting from 0, and that a browser holds exactly.
@@ -144,6 +145,9 @@ final class PingRun {
             guard let outcome = delivery.transfer.outcome else { continue }
             if ping.isCall, (try? outcome.get())?.status == 200 {
                 verdicts.append(tracker.receive(ping.answer, from: ping.member, at: .now))
+            } else if ping.isCall, delivery.sentAt + command.wait <= .now {
+                // The tracker calls this pong missing.
+                continue
             } else if let reason = try failure(outcome) {
                 tracker.fail(ping)
                 verdicts.append(.failed(ping, reason: reason))
@@ -162,8 +166,6 @@ final class PingRun {
         do throws(PingctlError) {
             return try client.deliveryFailure(in: outcome)
         } catch {
-            // The tracker calls this pong missing.
-            if case .problem(let problem) = error, problem.code == "deadline" { return nil }
             if case .problem(let problem) = error,
                 error.exitStatus == .notAllowed || problem.code == "unknown-member"
             {

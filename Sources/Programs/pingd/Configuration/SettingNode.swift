@@ -46,7 +46,7 @@ struct SettingNode: Sendable {
         _modify { yield &children[index] }
     }
 
-    /// Adds the keys that only `other` has. Where both have items, this node keeps its own.
+    /// Adds the keys that only `other` has; where both have items, this node keeps its own.
     ///
     /// - `differ`: gets the keys and the two origins of items that are not the same.
     mutating func merge(

@@ -10,6 +10,9 @@ struct EventQueue: Sendable {
     /// How many events are kept for members that are away or slow: 64 MiB of the largest.
     static let limit = 4_096
 
+    /// Removed members that are remembered; above it all are forgotten.
+    private static let removedLimit: Int = 1_000
+
     private struct Recipient: Sendable {
         /// The number of the last entry that the member has, or need not get.
         var confirmed: UInt64
@@ -22,6 +25,8 @@ struct EventQueue: Sendable {
     private var entries: Deque<[UInt8]> = []
     private(set) var last: UInt64 = 0
     private var recipients: [String: Recipient] = [:]
+    /// How far the members had come that are no longer listed; one that was only frozen returns.
+    private var removed: [String: UInt64] = [:]
     private var rosterVersion: UInt64?
 
     init(identity: UInt64) { self.identity = identity }
@@ -47,9 +52,18 @@ struct EventQueue: Sendable {
         let known = recipients
         recipients = [:]
         for member in roster.members where !roster.isLocal(member) && member.hasLanes {
-            var recipient = known[member.name] ?? Recipient(confirmed: last, isPresent: false)
+            var recipient =
+                known[member.name]
+                ?? Recipient(
+                    confirmed: removed.removeValue(forKey: member.name) ?? last,
+                    isPresent: false
+                )
             recipient.isPresent = member.isPresent
             recipients[member.name] = recipient
+        }
+        if removed.count > Self.removedLimit { removed = [:] }
+        for (name, former) in known where recipients[name] == nil {
+            removed[name] = former.confirmed
         }
     }
 

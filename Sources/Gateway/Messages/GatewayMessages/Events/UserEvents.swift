@@ -73,9 +73,15 @@ extension Feed {
 
 /// The names of user events and of queries.
 enum EventName {
+    private static let reserved: Problem = .invalidRequest(
+        field: "name",
+        reason: "Serf uses names that begin with _serf_; choose another one."
+    )
+
     /// Reads what a client subscribes to.
     static func pattern(_ text: String) throws(Problem) -> EventPattern {
-        guard let pattern = EventPattern(text), !Question(MemberName(text)).isInternal else {
+        guard !Question(MemberName(text)).isInternal else { throw reserved }
+        guard let pattern = EventPattern(text) else {
             throw .invalidRequest(
                 field: "name",
                 reason: "No event can match this; write \(EventPattern.rule)."
@@ -90,12 +96,7 @@ enum EventName {
         guard name.utf8.count <= 255 else {
             throw .invalidRequest(field: "name", reason: "The name has more than 255 bytes.")
         }
-        guard !Question(MemberName(name)).isInternal else {
-            throw .invalidRequest(
-                field: "name",
-                reason: "Serf uses names that begin with _serf_; choose another one."
-            )
-        }
+        guard !Question(MemberName(name)).isInternal else { throw reserved }
         return name
     }
 }

@@ -190,7 +190,8 @@ package final class AccessPolicy: Sendable {
         }
         guard grant.events.isEmpty else {
             return !servesApplications(at: head.fields["Host"]) && grant.opensEvents(at: head.path)
-                ? nil : .notPermitted(beyond: Set(grant.events.map(\.text)), of: "events")
+                ? nil
+                : .notPermitted(beyond: Set(grant.events.map { "/events/" + $0.text }), of: "path")
         }
         guard let permission = head.group.flatMap({ Permission($0) }),
             !grant.permissions.contains(permission), !grant.deploys(head)

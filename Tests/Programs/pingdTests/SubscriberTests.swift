@@ -3,8 +3,18 @@
 import TestSupport
 import Testing
 
-/// A token with `event=` at a real node.
-@Suite(.scoped) struct EventTokenTests {
+/// Subscribers at real nodes.
+@Suite(.scoped) struct SubscriberTests {
+    @Test func `a member's crash causes a gap, and so does forgetting it`() throws {
+        let nodes = try NodeProcess.cluster(2)
+        let reader = try TestProgram(installed: "curl").start(["-sN", nodes[0].url + "/events/a"])
+        _ = try #require(reader.output.wait(for: "new"))
+        nodes[1].program.kill()
+        _ = try #require(reader.output.wait(for: "undelivered"))
+        try eventually { try nodes[0].ask("POST /members/node2/forget").status == 200 }
+        _ = try #require(reader.output.wait(for: "undelivered", times: 2))
+    }
+
     @Test func `a token for events reaches its names, and nothing else`() throws {
         let tokens = Temporary.path()
         try Temporary.write(secret: "s3cret event=chat.*,deploy\n", to: tokens)
