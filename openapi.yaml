@@ -2468,7 +2468,7 @@ paths:
         In a Serf cluster (`pingd --serf`), this is a Serf event, so Serf's agents get it too. Name
         and payload then have about 480 bytes together. In other clusters, it goes to all pingd
         nodes with lanes, and the payload may have 16 KiB. A member that is away gets it when it
-        comes back, or else its clients get a `gap` (docs/api/guarantees.md).
+        comes back, or else its clients get a `gap` (docs/operate/failures.md).
 
         In a Serf cluster, the response waits up to 8 s while gossip is behind.
       tags: [messages]
@@ -3203,7 +3203,7 @@ paths:
       description: >-
         The requests and forwarded connections of the last minute, summed over the members that
         relay them. The node asks up to 128 members for 1 s, and at most once a second. See
-        `docs/operate/requests.md`.
+        `docs/operate/monitoring.md`.
       tags: [cluster]
       responses:
         '200':
@@ -3269,7 +3269,7 @@ paths:
       description: >-
         The node asks up to 128 members for 2 s. Each keeps 1,000 such requests in memory. With both
         `failed` and `slower`, a request is listed if it is either; without both, all are. Needs the
-        permission `read`. See `docs/operate/requests.md`.
+        permission `read`. See `docs/operate/monitoring.md`.
       tags: [cluster]
       parameters:
         - name: failed
@@ -3338,7 +3338,7 @@ paths:
       summary: The certificates of this node's public sites
       description: >-
         One entry for each host that this node publishes or redirects, if it has a public listener
-        with TLS. See `docs/api/certificates.md`.
+        with TLS. See `docs/proxy/certificates.md`.
       tags: [cluster]
       responses:
         '200':
@@ -3581,7 +3581,7 @@ paths:
 
         - A response that has come through a third member names it in `Pingd-Detour`.
         - Headers of a single connection are removed. `Via`, `Forwarded` and `X-Forwarded-…` are
-          added; those of a client at a public address are removed first. `docs/api/headers.md` lists
+          added; those of a client at a public address are removed first. `docs/proxy/proxy.md` lists
           the other headers and trailers that are removed.
         - Redirects and cookies in the response lead back through the proxy.
         - With `Upgrade`, the connection changes to another protocol, such as WebSocket.
@@ -3589,7 +3589,7 @@ paths:
         - A page cannot use the API. A browser that opens it on loopback gets a 307 to
           `proxy.localhost`. At the API's own origin, responses have a `sandbox` policy.
 
-        See `docs/api/proxy.md`.
+        See `docs/proxy/proxy.md`.
       tags: [messages]
       responses:
         '200': { $ref: '#/components/responses/Relayed' }
@@ -3698,7 +3698,7 @@ paths:
       summary: The services of the cluster
       description: >-
         Each service that a member announces (`--service`), with its instances as this node sees
-        them. See `docs/api/services.md`.
+        them. See `docs/proxy/services.md`.
       tags: [cluster]
       responses:
         '200':
@@ -3829,7 +3829,7 @@ paths:
 
         A request that did not reach the application goes to another instance. One that may have
         reached it does so only if its method is safe to repeat, and no response has begun. See
-        `docs/api/services.md`.
+        `docs/proxy/services.md`.
       tags: [messages]
       responses:
         '200': { $ref: '#/components/responses/Relayed' }
@@ -3961,7 +3961,7 @@ paths:
       description: >-
         The addresses must be within `--service-register`, which may limit the service's ports. The
         instance gets requests once its check has passed. The same request again renews `ttl`.
-        `docs/api/instances.md` has the rules.
+        `docs/proxy/services.md` has the rules.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ServiceName'
@@ -4180,7 +4180,7 @@ paths:
         only if all of them hold. There is one finding for each member that is dead or suspect, or
         alive but in trouble, and for everything that is down, full, failing or slow at any member.
         Each says what happened, since when, why, and what to do. Members with the same trouble
-        share a finding. `docs/operate/findings.md` explains the promises and each code.
+        share a finding. `docs/reference/findings.md` explains the promises and each code.
         A node that is too busy answers with what it knew last; `unchecked` then has the age.
       tags: [cluster]
       parameters:
@@ -4395,7 +4395,7 @@ paths:
       description: >-
         Prometheus's text format, version 0.0.4, whatever `Accept` says. The values are current for
         each response. If the node's own thread does not answer within two seconds, or has stopped,
-        `pingd_node_responding` is 0 and the node's metrics are missing. `docs/operate/metrics.md`
+        `pingd_node_responding` is 0 and the node's metrics are missing. `docs/reference/metrics.md`
         describes the main metrics, and `scripts/packaging` has alerts and a Grafana dashboard.
       tags: [node]
       responses:
@@ -4626,7 +4626,7 @@ paths:
       description: >-
         The owner is found by consistent hashing (rendezvous hashing) over the members that are
         alive or suspect. Nodes that see the same members name the same owner. When a member goes,
-        only its keys move, about one of n. `docs/api/ownership.md` explains the calculation, with
+        only its keys move, about one of n. `docs/cluster/ownership.md` explains the calculation, with
         test vectors. `"to":{"owner":"user-42"}` sends a message to the owner.
       tags: [cluster]
       parameters:
@@ -6540,7 +6540,7 @@ components:
           items: { type: string, maxLength: 253 }
           description: >-
             Hostnames like `blog.example.com` under which gateways serve the service, if their
-            `--public-domain` allows them, until the service is retired. See `docs/api/public.md`.
+            `--public-domain` allows them, until the service is retired. See `docs/proxy/proxy.md`.
         connections:
           type: integer
           minimum: 1
@@ -7553,7 +7553,7 @@ components:
         code:
           type: string
           description: >-
-            The kind of finding. `docs/operate/findings.md` has a section for each. Later versions
+            The kind of finding. `docs/reference/findings.md` has a section for each. Later versions
             may add more.
           examples: [process-ended]
         severity:

@@ -73,7 +73,7 @@ tests:
               summary: All fail at b.
               description: >-
                 On any node, pingctl status shows the cause and the next step. See also
-                /usr/share/doc/pingd/docs/operate/findings.md#requests-failing
+                /usr/share/doc/pingd/docs/reference/findings.md#requests-failing
       - eval_time: 10m
         alertname: PingdFindsWarning
         exp_alerts:
@@ -82,7 +82,7 @@ tests:
               summary: new of q at {{ b }}
               description: >-
                 On any node, pingctl status shows the cause and the next step. See also
-                /usr/share/doc/pingd/docs/operate/findings.md#new
+                /usr/share/doc/pingd/docs/reference/findings.md#new
       - { eval_time: 10m, alertname: PingdFindsError, exp_alerts: [] }
 
   - name: a death is one alert whatever its causes, and two of five are a quarter

@@ -5,7 +5,7 @@
 #
 # The nodes judge, and these rules only give names to their findings. An error of pingctl status
 # is critical (act now), and a warning is a warning (act today). A finding that has no rule of its
-# own fires one of the last two, so keep the order. See docs/operate/metrics.md#alerts.
+# own fires one of the last two, so keep the order. See docs/reference/metrics.md#alerts.
 
 groups:
   - name: pingd
@@ -191,7 +191,7 @@ groups:
             at {{ . }}{{ end }}{{ end }}
           description: >-
             On any node, pingctl status shows the cause and the next step. See also
-            /usr/share/doc/pingd/docs/operate/findings.md#{{ $labels.code }}
+            /usr/share/doc/pingd/docs/reference/findings.md#{{ $labels.code }}
 
       - alert: PingdRestarts
         # A node without other members has nobody who sees its crashes.

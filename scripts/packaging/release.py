@@ -36,7 +36,7 @@ TESTS = (*PROGRAMS, "Tests", ":(exclude)Tests/Campaigns", "scripts/test", "scrip
 SANITIZED = (*TESTS, "scripts/parts/sanitizers")
 PACKAGES = (*PROGRAMS, "scripts/packaging", ":(exclude)scripts/packaging/release.py")
 CAMPAIGNS = (*PROGRAMS, "Tests/Campaigns", "scripts/packaging/pingd*", "scripts/packaging/debian",
-             "docs/guide*", "docs/recipes/celery.md")
+             "docs/guide*", "docs/jobs/sqs.md")
 
 
 @dataclass(frozen=True)

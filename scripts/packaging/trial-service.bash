@@ -99,7 +99,7 @@ systemctl stop pingd
 umount $state
 say "is back when its disk has room"
 
-# As docs/recipes/keys.md and the comments in the unit and in pingd.yaml have it.
+# As docs/SECURITY.md and the comments in the unit and in pingd.yaml have it.
 keys() { pingctl keys --output name; }
 (umask 077; echo "PINGD_KEY=$(pingctl keys generate)" > /etc/pingd/pingd.env)
 sed -i 's|^data-dir:.*|data-dir: /var/lib/pingd|' $settings
@@ -157,7 +157,7 @@ refuses "mount it at $state" || fail 'a volume elsewhere passes the check'
 ! systemctl start pingd 2> /dev/null || fail 'it writes outside its folders'
 wait_until 5 said "mount it at $state" || fail 'its error has no remedy for a volume'
 sed -i 's|^data-dir:.*|data-dir: /var/lib/pingd|' $settings
-# As docs/operate/packaging.md has it.
+# As docs/install.md has it.
 systemctl stop pingd
 install -d -m 700 /var/lib/private /var/lib/private/pingd /srv/data/pingd
 cp -a /var/lib/private/pingd/. /srv/data/pingd
@@ -183,7 +183,7 @@ sleep 6
 [[ $(property ActiveState) == failed ]] || fail 'it runs again after it was killed during a stop'
 say "stays stopped"
 
-# A keyring in a credential can be read, but its keys cannot be replaced (docs/recipes/keys.md).
+# A keyring in a credential can be read, but its keys cannot be replaced (docs/SECURITY.md).
 (umask 077; echo "[\"$(head -c 32 /dev/urandom | base64)\"]" > /etc/pingd/keyring)
 mkdir --parents /run/systemd/system/pingd.service.d
 printf '[Service]\nLoadCredential=keyring:/etc/pingd/keyring\n' \
@@ -198,7 +198,7 @@ passed=$(keys) || fail 'it does not show its keys'
 systemctl stop pingd
 say "takes a secret that only root may read"
 
-# As docs/operate/observe.md has it: observe in the place of join, here beside a member outside the
+# As docs/operate/other-clusters.md has it: observe in the place of join, here beside a member outside the
 # unit.
 cp $settings /srv/member.yaml
 echo '127.0.0.1 db.example' >> /etc/hosts

@@ -3,7 +3,7 @@
 import JSONText
 import Serf
 
-/// How a pingd node ends, which it announces in a tag (docs/internals/shared-findings.md).
+/// How a pingd node ends, which it announces in a tag (docs/internals/formats.md).
 ///
 /// memberlist has one word, "left", for a node that restarts and for one that is gone for good. The
 /// first must lose nothing: senders wait for it, and durable messages are kept. So this type alone

@@ -6,7 +6,7 @@ broken challenges, wrong answers, a trial at another CA, lost accounts and sick 
 three minutes. The scenarios many_hosts, many_files and crowded run only with --only; they measure
 200 orders, 2,000 files, and visitors beside 5,000 failing hosts.
 
-Fails if the gateways do not do what docs/api/certificates.md says.
+Fails if the gateways do not do what docs/proxy/certificates.md says.
 """
 
 from lab.campaign import Campaign, Option

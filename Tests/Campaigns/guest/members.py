@@ -181,7 +181,7 @@ class ConsulAgent(Agent):
 
 
 class Guest(Member):
-    """pingd, with the tags of docs/recipes/consul.md, which mean nothing to Serf."""
+    """pingd, with the tags of docs/operate/other-clusters.md, which mean nothing to Serf."""
 
     def start_process(self, key: str, seed: Member) -> Process:
         self.node = Node(

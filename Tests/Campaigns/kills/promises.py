@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A class for each row of docs/api/guarantees.md: it makes requests, and compares what the nodes
+"""A class for each row of docs/operate/failures.md: it makes requests, and compares what the nodes
 have accepted with what happened."""
 
 import collections

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The commands of docs/one-host.md on one host and then on two, under power cuts and restarts.
+"""The commands of docs/install.md on one host and then on two, under power cuts and restarts.
 
 The hosts have systemd, a local CA, a worker, and clients for jobs, durable messages and DNS.
 Visitors come through a balancer that checks the ready path. A host that is off is silent.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Two hosts, set up by the commands of docs/one-host.md, with a worker and DNS on top."""
+"""Two hosts, set up by the commands of docs/install.md, with a worker and DNS on top."""
 
 import json
 import re
@@ -16,7 +16,7 @@ from stack.hosts import SITE, Host, expect
 from stack.packages import Packages
 from stack.steady import FAILURES, ask
 
-PAGE = (REPOSITORY / "docs/one-host.md").read_text()
+PAGE = (REPOSITORY / "docs/install.md").read_text()
 # Both are on a host's loopback, which no fault of the network reaches.
 API, DNS = ("127.0.0.1", 8946), ("127.0.0.1", 8600)
 JSON = {"Content-Type": "application/json"}

@@ -36,7 +36,7 @@ def dramatiq(site: Site) -> None:
 
 
 def write_recipe(site: Site, addition: str = "") -> None:
-    page = (REPOSITORY / "docs/recipes/celery.md").read_text()
+    page = (REPOSITORY / "docs/jobs/sqs.md").read_text()
     parts = re.findall(r"tasks.py <<'END'\n(.*?)^END", page, re.DOTALL | re.MULTILINE)
     (site.folder / "tasks.py").write_text("".join(parts) + addition)
 

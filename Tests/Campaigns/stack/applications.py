@@ -57,7 +57,7 @@ class Celery:
     def __init__(self, programs: Programs, hosts: list[Host], queue: str) -> None:
         self.queue, self.log = queue, programs.folder / "runs"
         self.log.touch()
-        page = (REPOSITORY / "docs/recipes/celery.md").read_text()
+        page = (REPOSITORY / "docs/jobs/sqs.md").read_text()
         (programs.folder / "tasks.py").write_text(
             "".join(re.findall(r"tasks.py <<'END'\n(.*?)^END", page, re.DOTALL | re.MULTILINE)))
         variables = {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The application of docs/recipes/celery.md with a task that notes its runs, for restarts.py.
+"""The application of docs/jobs/sqs.md with a task that notes its runs, for restarts.py.
 
 As a program, it sends a task for each line of its input, and answers with an empty line or the
 error.

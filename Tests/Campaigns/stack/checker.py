@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Judges what visitors, workers and the doctor saw, by docs/api/guarantees.md.
+"""Judges what visitors, workers and the doctor saw, by docs/operate/failures.md.
 
 Each "all is well" is held against the promises that were broken at that time.
 

@@ -37,11 +37,11 @@ import TextForms
         try await ServedNode.run(node) { served in try await body(served) }
     }
 
-    /// The vectors of `docs/api/ownership.md`, so that other programs compute the same.
+    /// The vectors of `docs/cluster/ownership.md`, so that other programs compute the same.
     @Test func `scores are those of the page`() throws {
         let root = Repository.root
         let page = try String(
-            contentsOf: root.appendingPathComponent("docs/api/ownership.md"),
+            contentsOf: root.appendingPathComponent("docs/cluster/ownership.md"),
             encoding: .utf8
         )
         var vectors = 0

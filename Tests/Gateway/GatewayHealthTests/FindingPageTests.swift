@@ -11,7 +11,7 @@ import Testing
 @Suite(.scoped) struct FindingPageTests {
     @Test func `the page of findings has a section for each code, with its meaning`() throws {
         let page = try String(
-            contentsOf: Repository.file("docs/operate/findings.md"),
+            contentsOf: Repository.file("docs/reference/findings.md"),
             encoding: .utf8
         )
         let sections = page.components(separatedBy: "\n### ").dropFirst()

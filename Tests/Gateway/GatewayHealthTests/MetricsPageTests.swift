@@ -139,7 +139,7 @@ import Testing
         let page = try await Self.page()
         var described: [String: (type: String, unit: String, labels: Set<String>, help: String)] =
             [:]
-        let usual = try Self.text("docs/operate/metrics.md")
+        let usual = try Self.text("docs/reference/metrics.md")
         for line in usual.components(separatedBy: "\n") {
             let cells = line.split(separator: "|").map { $0.trimmingCharacters(in: [" "]) }
             guard cells.count == 5, cells[0].hasPrefix("`") else { continue }
@@ -157,7 +157,7 @@ import Testing
             let names = labels.sorted().map { "`\($0)`" }.joined(separator: ", ")
             let row = "| `\(family.name)` | \(family.type) | \(unit) | \(names) | \(family.help) |"
             let isDescribed = found.map { $0 == (family.type, unit, labels, family.help) } ?? false
-            #expect(isDescribed, "docs/operate/metrics.md needs this row:\n\(row)")
+            #expect(isDescribed, "docs/reference/metrics.md needs this row:\n\(row)")
         }
     }
 

@@ -210,7 +210,9 @@ import Testing
 @Suite(.scoped) struct ErrorPageTests {
     /// The cells of each row of a table that begins with a code, below that heading.
     private static func rows(under heading: String) throws -> [[String]] {
-        let page = try DescriptionTests.text("docs/operate/errors.md").components(separatedBy: "\n")
+        let page = try DescriptionTests.text("docs/reference/errors.md").components(
+            separatedBy: "\n"
+        )
         let start = try #require(page.firstIndex(of: heading), "there is no \(heading)")
         return page[start...].dropFirst().prefix { !$0.hasPrefix("## ") }
             .filter { $0.hasPrefix("| `") }

@@ -47,7 +47,7 @@ import Testing
     }
 
     @Test func `every refusal of a node has a next step in the words of pingctl`() throws {
-        let page = try Self.text(of: "docs/operate/errors.md")
+        let page = try Self.text(of: "docs/reference/errors.md")
         let table = page.components(separatedBy: "\n## ").first { $0.hasPrefix("Codes\n") }
         let codes = try #require(table).split(separator: "\n")
             .compactMap { $0.firstMatch(of: /^\| `([a-z-]+)` \|/).map { String($0.1) } }

@@ -47,7 +47,7 @@ import Testing
     /// The cells of each row, by its first.
     private static func table() throws -> [String: [String]] {
         let page = try String(
-            contentsOf: Repository.file("docs/api/guarantees.md"),
+            contentsOf: Repository.file("docs/operate/failures.md"),
             encoding: .utf8
         )
         let lines = page.components(separatedBy: "\n")

@@ -13,7 +13,7 @@ import Testing
 @Suite(.scoped) struct TypedSettingsTests {
     @Test func `the page marks the settings that a reload applies`() throws {
         let page = try String(
-            contentsOf: Repository.file("docs/operate/settings.md"),
+            contentsOf: Repository.file("docs/reference/settings.md"),
             encoding: .utf8
         )
         for setting in Setting.all {
@@ -62,7 +62,10 @@ import Testing
     }
 
     @Test func `what stands for a setting of Serf exists, and is in the recipe`() throws {
-        let page = try String(contentsOf: Repository.file("docs/recipes/serf.md"), encoding: .utf8)
+        let page = try String(
+            contentsOf: Repository.file("docs/operate/other-clusters.md"),
+            encoding: .utf8
+        )
         for serf in SerfSetting.all {
             guard case .setting(let name, _) = serf.counterpart else { continue }
             #expect(Setting.named(name) != nil, "\(name)")

@@ -8,7 +8,7 @@ import Testing
 @Suite(.scoped) struct ExitCodeTests {
     @Test(arguments: ["pingctl", "pingd"])
     func `the page of errors has every exit code`(program: String) throws {
-        let page = try #require(Page(path: "docs/operate/errors.md"))
+        let page = try #require(Page(path: "docs/reference/errors.md"))
         let heading = "## Exit codes of \(program)"
         let rows = page.text.components(separatedBy: "\n")
             .drop { $0 != heading }.dropFirst().prefix { !$0.hasPrefix("## ") }

@@ -73,7 +73,7 @@ extension RealPrograms {
         /// Each case is a job of its own, in which two nodes see the trouble, or one its own.
         @Test func `every error and warning gives one alert, also one of a later release`() throws {
             let page = try String(
-                contentsOfFile: Installation.packagingFile("../../docs/operate/findings.md"),
+                contentsOfFile: Installation.packagingFile("../../docs/reference/findings.md"),
                 encoding: .utf8
             )
             let codes = page.matches(of: /### `([a-z-]+)`/).map { String($0.1) } + ["unheard-of"]

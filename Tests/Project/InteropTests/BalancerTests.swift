@@ -5,12 +5,12 @@ import TestSupport
 import Testing
 
 extension RealPrograms {
-    /// Several nodes behind one nginx, with the configuration of docs/recipes/proxies.md.
+    /// Several nodes behind one nginx, with the configuration of docs/SECURITY.md.
     @Suite(.enabled(if: TestRun.has("nginx"), "no nginx: scripts/test --peers"))
     struct BalancerTests {
         /// The block of that page, with these nodes in place of its own.
         private static func upstream(_ nodes: [NodeProcess]) throws -> String {
-            let page = Repository.file("docs/recipes/proxies.md")
+            let page = Repository.file("docs/SECURITY.md")
             let text = try String(contentsOf: page, encoding: .utf8)
             let start = try #require(text.range(of: "```nginx\n"))
             let end = try #require(text.range(of: "```\n", range: start.upperBound..<text.endIndex))

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 extension RealPrograms {
-    /// Programs that find instances by DNS, configured as `docs/api/dns.md` says.
+    /// Programs that find instances by DNS, configured as `docs/cluster/discovery.md` says.
     @Suite(.enabled(if: TestRun.has("haproxy", "nginx", "unbound", "dig"), "scripts/test --peers"))
     struct DNSConsumerTests {
         private let dns = TestPort.next()
@@ -38,7 +38,10 @@ extension RealPrograms {
 
         /// The page's block in that language, with the ports of this test.
         private func block(_ language: String) throws -> String {
-            let page = try String(contentsOf: Repository.file("docs/api/dns.md"), encoding: .utf8)
+            let page = try String(
+                contentsOf: Repository.file("docs/cluster/discovery.md"),
+                encoding: .utf8
+            )
             let rest = try #require(
                 page.components(separatedBy: "```\(language)\n").dropFirst().first
             )

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 extension RealPrograms {
-    /// The same bursts at `rate-limit` and at nginx's `limit_req`, as docs/api/sites.md pairs them.
+    /// The same bursts at `rate-limit` and at nginx's `limit_req`, as docs/proxy/sites.md pairs them.
     @Suite(.enabled(if: TestRun.has("nginx"), "no nginx: scripts/test --peers"))
     struct RateLimitPeerTests {
         private static let count: Int = 5

@@ -174,7 +174,7 @@ import WireSecurity
         }
     }
 
-    /// Calls `pingd.certificates`, sealed as docs/internals/certificates.md says.
+    /// Calls `pingd.certificates`, sealed as docs/internals/formats.md says.
     private func exchange(_ message: Data, by peer: Node) async throws -> Data {
         let key = ContentHash.sha256(Array("pingd.certificates\0\(Self.secret)".utf8))
         let cipher = try #require(KeyringCipher(try Keyring([key])))

@@ -6,7 +6,7 @@ import Testing
 /// A line of the log that a page explains can be found by its words.
 @Suite(.scoped) struct LogTests {
     private static let page = "docs/operate/operations.md"
-    private static let reference = "docs/internals/log-and-metrics.md"
+    private static let reference = "docs/reference/metrics.md"
     private static let levels = ["notice", "warning", "error", "critical"]
 
     @Test func `each line that the pages explain is logged, at that level`() throws {

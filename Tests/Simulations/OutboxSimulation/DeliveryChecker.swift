@@ -3,7 +3,7 @@
 import OutboxProtocol
 
 /// Checks that each durable message arrives once and in order, with the exceptions that
-/// docs/internals/outbox.md lists.
+/// docs/internals/storage.md lists.
 struct DeliveryChecker {
     private struct Record {
         let recipient: String

@@ -4,7 +4,7 @@ package import GatewayAPI
 
 /// The catalogue: every kind of finding of `status`, `doctor`, `inspect` and the observer.
 ///
-/// The raw value is the code; `docs/operate/findings.md` explains each.
+/// The raw value is the code; `docs/reference/findings.md` explains each.
 package enum FindingCode: String, CaseIterable, Sendable {
     // MARK: Members and links
 

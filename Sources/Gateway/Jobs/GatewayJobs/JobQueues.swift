@@ -12,7 +12,7 @@ import Memberlist
 import Reactor
 import Synchronization
 
-/// A node's part in the cluster's job queues (docs/api/queues.md), from its start to its stop.
+/// A node's part in the cluster's job queues (docs/jobs/queues.md), from its start to its stop.
 package final class JobQueues: NodeFeature {
     /// What the steps of a leave take at most, beside the time for handing over.
     package static let retireTimeout: Duration =

@@ -13,7 +13,7 @@ import TLS
 import TextForms
 import WireSecurity
 
-/// The listener of `--sqs`: the job queues in the protocol of Amazon SQS (docs/api/sqs.md).
+/// The listener of `--sqs`: the job queues in the protocol of Amazon SQS (docs/jobs/sqs.md).
 ///
 /// It translates, and has no state. A signature covers the body, which also names the queue, so
 /// the router admits by host and origin alone, and the handler by token.

@@ -12,7 +12,7 @@ import HeapModule
 /// again, and the recipient confirms them without storing them twice.
 ///
 /// `OutboxDriver` and `OutboxSimulation` execute the outputs, report each result, and then call
-/// `advance`. docs/internals/outbox.md describes the steps.
+/// `advance`. docs/internals/storage.md describes the steps.
 package struct OutboxDelivery: Sendable {
     package enum Output: Equatable, Sendable {
         /// Needs one `DeliveryTask.Answer`. A recipient has one such request at a time.

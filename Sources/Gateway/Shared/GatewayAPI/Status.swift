@@ -110,7 +110,7 @@ package enum Severity: String, CaseIterable, Sendable {
 
 /// Something that is wrong, in `GET /status` and `GET /doctor`.
 package struct FindingBody: APIBody {
-    /// Names the kind of finding; `docs/operate/findings.md` has a section for each.
+    /// Names the kind of finding; `docs/reference/findings.md` has a section for each.
     package var code: String
     /// `error`, `warning` or `note`.
     package var severity: String

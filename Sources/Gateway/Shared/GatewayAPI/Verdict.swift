@@ -21,7 +21,7 @@ package enum Verdict: String, Codable, Sendable {
     }
 }
 
-/// One row of the table from which the verdict follows (docs/operate/findings.md#promises).
+/// One row of the table from which the verdict follows (docs/reference/findings.md#promises).
 package struct PromiseBody: APIBody {
     /// The best comes first.
     package enum State: String, CaseIterable, Sendable {

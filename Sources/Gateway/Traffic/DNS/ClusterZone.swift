@@ -2,7 +2,7 @@
 
 /// Answers queries about a cluster's members and services, as the authority of one domain.
 ///
-/// It forwards nothing. `GatewayTraffic/DNS` has the sockets (docs/api/dns.md).
+/// It forwards nothing. `GatewayTraffic/DNS` has the sockets (docs/cluster/discovery.md).
 package struct ClusterZone: Sendable {
     /// How a query has come, which limits the size of its response.
     package enum Carrier: Sendable, CaseIterable {

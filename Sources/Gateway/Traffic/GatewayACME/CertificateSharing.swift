@@ -11,7 +11,7 @@ import TLS
 import Wire
 import WireSecurity
 
-/// Exchanges reports and certificates with the other gateways (docs/internals/certificates.md).
+/// Exchanges reports and certificates with the other gateways (docs/internals/formats.md).
 struct CertificateSharing: Sendable {
     /// Both the call `pingd.certificates` and its reply.
     private struct Message: Codable, Sendable {

@@ -2,7 +2,7 @@
 
 import TextForms
 
-/// The tag in which a member announces its services (docs/internals/service-catalogue.md#the-tag).
+/// The tag in which a member announces its services (docs/internals/formats.md#the-tag).
 ///
 ///     pingd.svc=api:hfit3n1x0a;db:tref3n1x4k:5432
 ///

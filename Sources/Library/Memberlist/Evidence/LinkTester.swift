@@ -97,7 +97,7 @@ final class LinkTester {
 }
 
 /// One link test: pings over UDP, small and large, and two pings over TCP
-/// (docs/operate/findings.md).
+/// (docs/reference/findings.md).
 private final class RunningLinkTest {
     /// Requests that may wait for one link test.
     private static let waiterLimit: Int = 256

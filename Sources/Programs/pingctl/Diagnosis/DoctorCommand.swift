@@ -12,7 +12,7 @@ struct DoctorCommand: NodeCommand {
             The members try each other with small and large packets, over UDP and TCP: all pairs \
             of up to 64 members, and a sample of more. The doctor also compares their views and \
             their clocks. It names the fewest causes that explain what fails; \
-            docs/operate/findings.md has each code.
+            docs/reference/findings.md has each code.
 
             The exit code is 0 if no problems were found, 1 if something is wrong, and 2 while \
             something recovers or is not known, as when a member does not answer within --timeout.

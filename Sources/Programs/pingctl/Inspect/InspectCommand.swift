@@ -22,7 +22,7 @@ struct InspectCommand: ClientCommand {
             A split shows only if an address of each part is given, so name all that you know. \
             A member that the cluster has forgotten does not show; pingd --observe remembers it. \
             The exit code is 0 if no problems were found, 1 if something is wrong, and 2 if \
-            that is not known. docs/operate/inspect.md explains the findings.
+            that is not known. docs/operate/other-clusters.md explains the findings.
 
             EXAMPLES
               pingctl inspect 10.0.0.5:7946

@@ -4,7 +4,7 @@ import GatewayAPI
 
 /// Says what to do about a refusal of the node, with the commands and options of pingctl.
 enum ProblemAdvice {
-    /// By the codes of docs/operate/errors.md.
+    /// By the codes of docs/reference/errors.md.
     private static let steps = [
         "application-failed": "check the application beside that member",
         "bad-upstream-answer": "check the application beside that member",

@@ -34,7 +34,7 @@ final class FrontProxy: Sendable {
 
         /// The configuration of the page.
         fileprivate func recipe() throws -> String {
-            let page = "docs/recipes/proxies.md"
+            let page = "docs/SECURITY.md"
             let text = try String(contentsOf: Repository.file(page), encoding: .utf8)
             let (begin, end) =
                 switch self {

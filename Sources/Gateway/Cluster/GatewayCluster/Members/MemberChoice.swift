@@ -10,7 +10,7 @@ import TextForms
 ///
 /// A service and tags select the candidates. A key picks its owner among them, and `near` the
 /// nearest ones: `{"service":"api","owner":"user-42"}`, or `near=1&meta.role=cache`. `/owner`,
-/// messages, calls and queries all choose in this way (docs/api/ownership.md).
+/// messages, calls and queries all choose in this way (docs/cluster/ownership.md).
 package struct MemberChoice: Equatable, Sendable {
     package struct Tag: Equatable, Sendable {
         package let name: String

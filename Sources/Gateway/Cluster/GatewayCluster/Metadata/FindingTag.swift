@@ -3,7 +3,7 @@
 /// The tag `pingd.found`: which findings a member has, such as `e1x2y3z`, or `0` for none.
 ///
 /// A letter gives the worst of them, and the rest is a digest of their causes in base 36
-/// (docs/internals/shared-findings.md).
+/// (docs/internals/formats.md).
 package enum FindingTag: Hashable, Sendable {
     case nothing
     case found(Level, digest: UInt32)

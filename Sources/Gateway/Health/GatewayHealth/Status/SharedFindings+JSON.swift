@@ -4,7 +4,7 @@ import Findings
 import GatewayAPI
 import GatewayCluster
 
-/// The reply of the method `pingd.findings` (docs/internals/shared-findings.md).
+/// The reply of the method `pingd.findings` (docs/internals/formats.md).
 extension SharedFindings {
     private struct Reply: APIBody {
         let findings: [FindingBody]

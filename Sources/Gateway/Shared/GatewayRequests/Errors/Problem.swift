@@ -10,7 +10,7 @@ import TextForms
 /// Why a request failed: everything that its client gets.
 ///
 /// The extensions have one function or constant for each error, with its status, code and sentence.
-/// `docs/operate/errors.md` and `openapi.yaml` list the codes; `GatewayTests` compare them.
+/// `docs/reference/errors.md` and `openapi.yaml` list the codes; `GatewayTests` compare them.
 package struct Problem: Error, Equatable, Sendable {
     let status: HTTPStatus
     package private(set) var body: ProblemBody

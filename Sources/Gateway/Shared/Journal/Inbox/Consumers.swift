@@ -2,7 +2,7 @@
 
 import TextForms
 
-/// Named consumers of the inbox (docs/api/delivery.md); `Lease.swift` has what they work on.
+/// Named consumers of the inbox (docs/cluster/messages.md); `Lease.swift` has what they work on.
 extension JournalOperation {
     /// Returns the consumers whose work does not get done.
     ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Decides which messages the inbox keeps (docs/api/delivery.md, "What the inbox keeps").
+/// Decides which messages the inbox keeps (docs/cluster/messages.md, "What the inbox keeps").
 ///
 /// A message is *owed* while a consumer has not acknowledged it, or no reader has fetched it. Owed
 /// messages are the *backlog*; of the others only the recent ones stay.

@@ -8,7 +8,7 @@ import ServiceRouting
 import Synchronization
 
 /// Gives the public listeners their sites: those of the settings, and the hostnames that services
-/// announce within `public-domain` (docs/internals/service-catalogue.md#hostnames).
+/// announce within `public-domain` (docs/internals/formats.md#hostnames).
 final class AnnouncedSites: NodeFeature {
     typealias Claim = HostnameClaims.Claim
 

@@ -3,7 +3,7 @@
 import HTTP1
 import HTTPClient
 
-/// The limits of requests to an application, which follow the settings (docs/api/proxy.md).
+/// The limits of requests to an application, which follow the settings (docs/proxy/proxy.md).
 extension ProxySettings {
     /// The part of `timeout` for which a request waits for a connection before it moves on.
     private static let waitingDivisor: Int = 6

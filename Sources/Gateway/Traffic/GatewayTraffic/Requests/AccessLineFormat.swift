@@ -20,7 +20,7 @@ struct AccessRecord {
     let outcome: RequestOutcome
 }
 
-/// Writes the lines of the access log (docs/operate/requests.md).
+/// Writes the lines of the access log (docs/operate/monitoring.md).
 ///
 /// A line has only printable ASCII, so a visitor's text cannot control a terminal.
 struct AccessLineFormat: Sendable {

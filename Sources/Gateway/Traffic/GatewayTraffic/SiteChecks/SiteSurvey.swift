@@ -12,7 +12,7 @@ import TextForms
 import Wire
 
 /// Finds out which sites the gateways have, and whether they serve them
-/// (docs/internals/shared-findings.md#sites).
+/// (docs/internals/formats.md#sites).
 final class SiteSurvey: NodeFeature {
     private typealias Gateway = (member: Member, tag: String)
 

@@ -42,7 +42,7 @@ package struct RecordVersion: Equatable, Sendable {
     package func covers(_ other: Self) -> Bool { hasRun(of: other) && value >= other.value }
 }
 
-/// All instances of one member (docs/internals/service-catalogue.md#the-record).
+/// All instances of one member (docs/internals/formats.md#the-record).
 ///
 ///     k3x9a200007
 ///     api:hfit3n1x0a:3000 blue 100 v2,canary api.example.com
