@@ -98,6 +98,14 @@ import Testing
         }
     }
 
+    @Test func `a node whose streams are about to end accepts no event`() async throws {
+        try await ServedNode.run { served in
+            await served.feed.refuseEvents(within: .waitLimit)
+            #expect(try served.ask("POST /events/late").status == 503)
+            #expect(served.feed.userEvents.unlessClosed { 1 } == nil)
+        }
+    }
+
     @Test func `a member that dies causes a gap if it could send events`()
         async throws
     {

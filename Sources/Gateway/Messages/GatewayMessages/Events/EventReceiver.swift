@@ -30,7 +30,7 @@ final class EventReceiver: Sendable {
     private let positions: Mutex<[String: EventMarks.Position]>
     /// The members whose latest run has marked the end of its events.
     let endedRuns = Mutex<Set<String>>([])
-    private let isClosed = Atomic<Bool>(false)
+    private let closed = Atomic<Bool>(false)
     /// The mark of Serf's events in this run, and when it has last risen.
     private let serf = Mutex<(end: UInt64, time: ContinuousClock.Instant?)>((0, nil))
 
@@ -40,12 +40,14 @@ final class EventReceiver: Sendable {
         positions = Mutex(marks.positions)
     }
 
+    var isClosed: Bool { closed.load(ordering: .relaxed) }
+
     /// Takes a batch of a member's `EventOutbox`, and calls `show` once; false after `close`.
     @discardableResult
     func receive(_ batch: OutboxBatch, from sender: String, _ show: @escaping Show) -> Bool {
         // The lock keeps the order if a member sends again while its first call is being handled.
         positions.withLock { positions in
-            guard !isClosed.load(ordering: .relaxed) else { return false }
+            guard !isClosed else { return false }
             let isFull = positions.count >= Self.senderLimit && positions[sender] == nil
             if isFull { positions = [:] }
             let (position, arrivals) = Self.read(batch, after: positions[sender])
@@ -53,6 +55,13 @@ final class EventReceiver: Sendable {
             if position.highest == Self.ended { endedRuns.withLock { _ = $0.insert(sender) } }
             after(.markEvents(of: sender, at: position, isOnly: isFull)) { show(arrivals) }
             return true
+        }
+    }
+
+    /// Runs `publish`, which shows an event of this node, before `close` or not at all.
+    func unlessClosed<Failure>(_ publish: () throws(Failure) -> Int) throws(Failure) -> Int? {
+        try positions.withLock { _ throws(Failure) in
+            isClosed ? nil : try publish()
         }
     }
 
@@ -67,12 +76,12 @@ final class EventReceiver: Sendable {
             if case .event(let event) = output {
                 let isTaken: Bool = serf.withLock { latest in
                     if event.time < latest.end { return true }
-                    if isClosed.load(ordering: .relaxed) { return false }
+                    if isClosed { return false }
                     latest = (event.time + 1, .now)
                     return true
                 }
                 if isTaken { take(output, show) }
-            } else if !isClosed.load(ordering: .relaxed) {
+            } else if !isClosed {
                 take(output, show)
             }
         }
@@ -83,7 +92,7 @@ final class EventReceiver: Sendable {
     /// That process shows no event of Serf below the mark, so those still get their time to come.
     /// `limit` is for the disk, behind which the last events are shown.
     func close(within limit: Duration) async {
-        positions.withLock { _ in isClosed.store(true, ordering: .relaxed) }
+        positions.withLock { _ in closed.store(true, ordering: .relaxed) }
         if let time = serf.withLock(\.time) { try? await Task.sleep(until: time + Self.gossipTime) }
         _ = await Waiter<Void>.value(within: limit) { done in
             after(.markSerfEvents(before: 0)) { done(()) }

@@ -33,7 +33,10 @@ struct UserEventRoute: Sendable {
         }
         try request.query.allow("coalesce")
         let coalesces: Bool = try request.query.flag("coalesce") ?? false
-        guard !access.node.readiness.isLeaving else { throw .server(.shuttingDown) }
+        // A stream that has reached the end of this run would miss the event, and see no gap.
+        guard !access.node.readiness.isLeaving, !feed.userEvents.isClosed else {
+            throw .server(.shuttingDown)
+        }
         let event = UserEvent(
             time: 0,
             name: MemberName(name),
@@ -62,8 +65,12 @@ struct UserEventRoute: Sendable {
     }
 
     private func sendOverLanes(_ event: UserEvent) throws(Problem) -> Response {
-        let members = try outbox.send(event)
-        feed.hear(event, from: access.roster.localName)
+        let members: Int? = try feed.userEvents.unlessClosed { () throws(Problem) in
+            let members = try outbox.send(event)
+            feed.hear(event, from: access.roster.localName)
+            return members
+        }
+        guard let members else { throw .server(.shuttingDown) }
         return accept(event, members: members)
     }
 

@@ -51,7 +51,7 @@ extension Feed {
         return []
     }
 
-    /// Takes no further events of other members, and returns when the earlier ones are in the log.
+    /// Takes no further events of members or clients, and returns when the others are in the log.
     package func refuseEvents(within limit: Duration) async {
         await userEvents.close(within: limit)
     }
