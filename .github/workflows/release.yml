@@ -32,3 +32,28 @@ jobs:
           path: .build/release-*/
           include-hidden-files: true
           if-no-files-found: error
+  # A job of its own, so that no code of the repository runs with the right to write.
+  publish:
+    if: github.event_name == 'push'
+    needs: release
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+      TAG: ${{ github.ref_name }}
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: pingd-${{ github.ref_name }}
+      # The folder has the version of the programs, so a tag with another one fails here.
+      - name: Attach the packages and archives to the tag's release
+        run: |
+          cd "release-${TAG#v}"
+          sha256sum --check SHA256SUMS
+          gh release view "$TAG" > /dev/null 2>&1 ||
+            gh release create "$TAG" --verify-tag --title "pingd ${TAG#v}" \
+              --notes "See the [changelog]($GITHUB_SERVER_URL/$GH_REPO/blob/$TAG/CHANGELOG.md)."
+          gh release upload "$TAG" --clobber ./*
