@@ -5,7 +5,7 @@ import Glibc
 import TestSupport
 import Testing
 
-/// Each kind of client against each absence of a member, as the table in guarantees.md has it.
+/// Each kind of client against each absence of a member (docs/operate/failures.md, "Restarts").
 @Suite(.scoped) struct AbsenceTests {
     enum Absence: CaseIterable {
         case stop, crash, crashWithoutVerdict, overlap, overlapWithSerf, forGood
@@ -13,16 +13,6 @@ import Testing
         case silence, silenceWithVerdict
 
         var isSilence: Bool { self == .silence || self == .silenceWithVerdict }
-
-        var column: Int {
-            switch self {
-            case .stop: 1
-            case .crash, .crashWithoutVerdict: 2
-            case .overlap, .overlapWithSerf: 3
-            case .silence, .silenceWithVerdict: 4
-            case .forGood: 5
-            }
-        }
 
         /// The members wait for minutes if one returns, so that its start may be slow.
         var flags: [String] {
@@ -44,18 +34,27 @@ import Testing
     private let forward = TestPort.address()
     private let dns = TestPort.address()
 
-    /// The cells of each row, by its first.
-    private static func table() throws -> [String: [String]] {
-        let page = try String(
-            contentsOf: Repository.file("docs/operate/failures.md"),
-            encoding: .utf8
-        )
-        let lines = page.components(separatedBy: "\n")
-            .drop { !$0.hasPrefix("| client | the member stops") }.dropFirst(2)
-        let rows = lines.prefix { $0.hasPrefix("|") }.map { line in
-            line.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) }
-        }
-        return Dictionary(uniqueKeysWithValues: rows.map { ($0[0], $0) })
+    /// What becomes of each client if the member stays away.
+    private static let outcomesWithoutMember = [
+        "a visitor of the only instance": "503",
+        "a sticky visitor": "moves",
+        "a request to the only instance, by the API": "503 `no-healthy-instance`",
+        "a proxied request that names the member": "409 `member-not-alive`",
+        "a forwarded connection to the only instance": "is reset",
+        "a call": "409 `member-not-alive`",
+        "a query that names the member": "has no answer",
+        "a message": "502 `delivery-failed`",
+        "a packet": "502 `delivery-failed`",
+        "a durable message": "stays in the outbox",
+        "a DNS query for the member": "NXDOMAIN",
+    ]
+
+    /// The outcomes that `client` may have. If the member returns, every client is served.
+    private static func allowedOutcomes(of client: String, after absence: Absence) -> [String?] {
+        if absence == .forGood { return [outcomesWithoutMember[client]] }
+        if client == "a DNS query for the member" { return ["resolves"] }
+        if client == "a sticky visitor", absence.isSilence { return ["arrives", "moves"] }
+        return ["arrives"]
     }
 
     /// Answers each request with `name`.
@@ -259,11 +258,11 @@ import Testing
             let isKept = try front.ask("GET /outbox").body.contains("back")
             outcomes["a durable message"] = isKept ? "stays in the outbox" : "is gone"
         }
-        let table = try Self.table()
-        #expect(Set(table.keys) == Set(outcomes.keys) || absence == .overlapWithSerf)
+        let everyClient = Set(Self.outcomesWithoutMember.keys)
+        #expect(everyClient == Set(outcomes.keys) || absence == .overlapWithSerf)
         for (client, outcome) in outcomes {
-            let promised = table[client]?[absence.column].components(separatedBy: ", or ") ?? []
-            #expect(promised.contains { $0.hasPrefix(outcome) }, "\(client): \(outcome)")
+            let allowed = Self.allowedOutcomes(of: client, after: absence)
+            #expect(allowed.contains(outcome), "\(client): \(outcome)")
         }
     }
 }

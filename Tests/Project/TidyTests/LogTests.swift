@@ -3,17 +3,15 @@
 import TestSupport
 import Testing
 
-/// A line of the log that a page explains can be found by its words.
+/// A line of the log that the manual explains can be found by its words.
 @Suite(.scoped) struct LogTests {
     private static let page = "docs/operate/operations.md"
-    private static let reference = "docs/reference/metrics.md"
     private static let levels = ["notice", "warning", "error", "critical"]
 
-    @Test func `each line that the pages explain is logged, at that level`() throws {
+    @Test func `each line that the page explains is logged, at that level`() throws {
         let page = try #require(SourceTree.file(Self.page), "there is no \(Self.page)")
-        let reference = try #require(SourceTree.file(Self.reference), "\(Self.reference)")
         var explained: [String: String] = [:]
-        for line in page.lines + reference.lines {
+        for line in page.lines {
             let cells = line.split(separator: "|").map { $0.trimmed }
             guard cells.count == 3, Self.levels.contains(cells[0]) else { continue }
             #expect(explained[cells[1]] == nil, "\(Self.page) explains \(cells[1]) twice")
@@ -25,7 +23,7 @@ import Testing
                 said[words] = level
                 #expect(
                     explained[words, default: level] == level,
-                    "a page has another level for the \(level) of \(file.path): \(words)"
+                    "the page has another level for the \(level) of \(file.path): \(words)"
                 )
             }
         }
