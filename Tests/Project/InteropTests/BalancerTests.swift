@@ -5,16 +5,13 @@ import TestSupport
 import Testing
 
 extension RealPrograms {
-    /// Several nodes behind one nginx, with the configuration of docs/SECURITY.md.
+    /// Several nodes behind one nginx, with the configuration that docs/SECURITY.md links to.
     @Suite(.enabled(if: TestRun.has("nginx"), "no nginx: scripts/test --peers"))
     struct BalancerTests {
-        /// The block of that page, with these nodes in place of its own.
+        /// That configuration, with these nodes in place of its own.
         private static func upstream(_ nodes: [NodeProcess]) throws -> String {
-            let page = Repository.file("docs/SECURITY.md")
-            let text = try String(contentsOf: page, encoding: .utf8)
-            let start = try #require(text.range(of: "```nginx\n"))
-            let end = try #require(text.range(of: "```\n", range: start.upperBound..<text.endIndex))
-            var block = String(text[start.upperBound..<end.lowerBound])
+            let file = Repository.file("docs/api-proxies/nginx-balancer.conf")
+            var block = try String(contentsOf: file, encoding: .utf8)
             for (index, node) in nodes.enumerated() {
                 let shown = "10.0.0.\(index + 1):8946"
                 #expect(block.contains(shown))

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 extension RealPrograms {
-    /// A node behind the proxies of `docs/recipes`, with the configurations of these pages.
+    /// A node behind real proxies, with the configurations in `docs/api-proxies`.
     @Suite struct FrontProxyTests {
         /// Those that are installed, or all if they must be.
         private static let kinds = FrontProxy.Kind.allCases.filter { TestRun.has($0.program) }

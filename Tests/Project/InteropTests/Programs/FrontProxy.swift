@@ -3,7 +3,7 @@
 import Foundation
 import TestSupport
 
-/// A reverse proxy of Debian in front of a node, configured as `docs/recipes` says.
+/// A reverse proxy of Debian in front of a node, with its file of `docs/api-proxies`.
 final class FrontProxy: Sendable {
     enum Kind: String, CaseIterable, Sendable {
         case nginx, haproxy, caddy, apache, varnish
@@ -32,22 +32,20 @@ final class FrontProxy: Sendable {
 
         var speaksTLS: Bool { self != .varnish }
 
-        /// The configuration of the page.
+        /// The configuration that docs/SECURITY.md links to.
         fileprivate func recipe() throws -> String {
-            let page = "docs/SECURITY.md"
-            let text = try String(contentsOf: Repository.file(page), encoding: .utf8)
-            let (begin, end) =
+            let name =
                 switch self {
-                case .nginx: ("cat >nginx.conf <<'END'\n", "\nEND\n")
-                case .haproxy: ("```haproxy\n", "\n```\n")
-                case .caddy: ("```caddyfile\n", "\n```\n")
-                case .apache: ("```apache\n", "\n```\n")
-                case .varnish: ("```vcl\n", "\n```\n")
+                case .nginx: "nginx.conf"
+                case .haproxy: "haproxy.cfg"
+                case .caddy: "Caddyfile"
+                case .apache: "apache.conf"
+                case .varnish: "varnish.vcl"
                 }
-            guard let start = text.range(of: begin),
-                let stop = text.range(of: end, range: start.upperBound..<text.endIndex)
-            else { throw TestFailure("\(page) has no recipe for \(self)") }
-            return text[start.upperBound..<stop.lowerBound] + "\n"
+            return try String(
+                contentsOf: Repository.file("docs/api-proxies/" + name),
+                encoding: .utf8
+            )
         }
 
         /// Puts around the recipe what Debian's own configuration has, in the folder of a test.
