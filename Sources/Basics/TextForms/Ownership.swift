@@ -4,7 +4,7 @@
 ///
 /// Each live member has a score for the key, and the highest score owns it. Nodes that see the same
 /// live members find the same owner without asking each other. When one of n members goes, only its
-/// keys move, evenly to the others. `docs/cluster/ownership.md` has test vectors for other programs.
+/// keys move, evenly to the others. `Tests/Vectors/ownership.json` has scores for other programs.
 package struct Ownership {
     /// The hash of the key; that of each name continues from here.
     private let prefix: FNVHash

@@ -37,20 +37,18 @@ import TextForms
         try await ServedNode.run(node) { served in try await body(served) }
     }
 
-    /// The vectors of `docs/cluster/ownership.md`, so that other programs compute the same.
-    @Test func `scores are those of the page`() throws {
-        let root = Repository.root
-        let page = try String(
-            contentsOf: root.appendingPathComponent("docs/cluster/ownership.md"),
-            encoding: .utf8
-        )
-        var vectors = 0
-        for match in page.matches(of: #/\| `([^`]*)` \| `([^`]*)` \| `0x([0-9a-f]{16})` \|/#) {
-            let score = Ownership(of: String(match.1)).score(String(match.2))
-            #expect(score == UInt64(match.3, radix: 16), "\(match.1) \(match.2)")
-            vectors += 1
+    /// Other programs test their own implementation with these vectors.
+    @Test func `scores are those of the published vectors`() throws {
+        struct Vectors: Decodable { let cases: [[String: String]] }
+        let json = try Data(contentsOf: Repository.file("Tests/Vectors/ownership.json"))
+        let cases = try JSONDecoder().decode(Vectors.self, from: json).cases
+        for vector in cases {
+            let key = try #require(vector["key"])
+            let name = try #require(vector["name"])
+            let score = try #require(vector["score_hex"])
+            #expect(Ownership(of: key).score(name) == UInt64(score, radix: 16), "\(key) \(name)")
         }
-        #expect(vectors == 15)
+        #expect(cases.count == 15)
     }
 
     @Test func `about one key of n moves when a member goes, and none between the others`() {
