@@ -8,6 +8,10 @@ package import HTTP1
 ///
 /// libnghttp2 reads and writes the frames, and calls `FrameObserver`. The driver hands in bytes and
 /// responses, and takes bytes; within `receive` and `send`, its listener hears what they mean.
+///
+/// Streams take turns and priorities are ignored, so that a download holds up no other request.
+/// h2spec fails one case: libnghttp2 ignores a stream whose number is too low, instead of closing
+/// the connection.
 package final class HTTP2Connection {
     package typealias StreamID = Int32
 

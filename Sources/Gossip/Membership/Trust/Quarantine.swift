@@ -12,7 +12,10 @@ package import Wire
 /// it.
 ///
 /// At most `capacity` sources are remembered; a new one replaces one that is not in quarantine. The
-/// driver decides what quarantine means: the source of a packet is easily forged.
+/// driver decides what quarantine means: the source of a packet is easily forged. So a node
+/// always reads what comes from a member's address, and drops other quarantined packets before it
+/// decrypts them. A peer becomes a member over a stream, whose source is proven, and streams are
+/// counted apart from packets. Forged packets can thus neither silence a member nor keep one out.
 package struct Quarantine: Sendable {
     /// Malformed messages at once that a source may send.
     package static let burst = 64

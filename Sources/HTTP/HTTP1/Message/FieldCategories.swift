@@ -9,6 +9,10 @@
 /// with a dot too. So `X_Real_IP` and `X.Real.IP` are *aliases* of `X-Real-IP`. Here, a name with
 /// any other sign than a hyphen is an alias.
 ///
+/// Servers differ. gunicorn 20, Puma 5.6 and PHP 8.2 read `X_Name` as `X-Name`, while gunicorn 27,
+/// waitress 3 and Apache 2.4 drop it. gunicorn 27 still obeys `SCRIPT_NAME` from loopback. PHP's
+/// own server and uvicorn with httptools turn trailers into headers.
+///
 /// Not an `OptionSet`, whose literals take thousands of instructions in another target.
 @usableFromInline
 package struct FieldCategories: BitwiseCopyable, Hashable, Sendable {
