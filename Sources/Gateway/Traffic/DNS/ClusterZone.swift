@@ -201,6 +201,8 @@ package struct ClusterZone: Sendable {
     /// Makes multiples of 256 of the weights where their ratio allows it.
     ///
     /// haproxy divides by 256 and rounds up, so it would take 19 and 1 for equal.
+    /// Weights above 255 are first divided by their greatest common divisor. If that is not enough,
+    /// the largest becomes 65,535, and haproxy gives each instance at least 1/256 of that share.
     static func scaled(_ weights: [Int]) -> [UInt16] {
         func divisor(_ one: Int, _ other: Int) -> Int {
             other == 0 ? one : divisor(other, one % other)

@@ -25,6 +25,9 @@ package enum Affinity: Sendable {
 }
 
 /// Stands for one instance without naming it, and is the same at every node.
+///
+/// The digest hashes the service, the member and the id without a secret, so a client can confirm a
+/// guess of all three.
 package struct InstanceDigest: Sendable {
     private let service: Ownership
     private let value: UInt64

@@ -26,6 +26,9 @@ package enum AttemptFailure: Equatable, Sendable {
 }
 
 /// The failed attempts of one request; decides whether, and where, it may be sent again.
+///
+/// A request that crashes its application cannot be told from the others that were open then. Each
+/// is therefore retried once after a crash, so one request can crash at most two instances.
 package struct AttemptHistory: Sendable {
     /// What the method promises (RFC 9110 §9.2).
     package enum Method: CaseIterable, Sendable {

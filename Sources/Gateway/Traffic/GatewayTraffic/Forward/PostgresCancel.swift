@@ -55,6 +55,8 @@ struct PostgresCancelReader {
 /// Hands a CancelRequest to the other instances of a service; a server ignores an unknown key.
 ///
 /// The server of the query cannot be looked up, because with TLS its key is never seen.
+/// A copy is an ordinary forwarded connection, so an instance gets none while it drains, or while
+/// it has as many connections as `--service-connections` allows.
 struct PostgresCancel: Sendable {
     /// The instances that get a copy.
     private static let limit: Int = 64

@@ -7,6 +7,9 @@ import Synchronization
 import TextForms
 
 /// The cookie that names a visitor's instance of one service.
+///
+/// The cookie lasts for the browser's session, and the application never sees it. An unknown value
+/// counts as no cookie. A request that is retried at another instance leaves the cookie unchanged.
 struct StickyCookie: Sendable {
     /// What tells shared caches to store a response, whatever `Cache-Control` says.
     private static let ofSharedCaches: [String] = [

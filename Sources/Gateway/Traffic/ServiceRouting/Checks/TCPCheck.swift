@@ -41,6 +41,9 @@ package struct TCPCheck: Sendable {
         /// Blocks an address whose handshakes break off, so each one is completed.
         case mysql
         /// May count any connection without a login, so the program gets to see none.
+        ///
+        /// Each connection is reset before the server can accept it. That detects a server that is
+        /// gone, but not one that hangs.
         case counting
     }
 
