@@ -88,7 +88,7 @@ extension RealPrograms {
             "/docs", "/docs?a=%20", "/missing", "/plain/", "/plain/a", "/pipe", "/a%00",
             "/%zz",
         ]
-        /// The differences that docs/proxy/sites.md states, with pingd's status.
+        /// The intended differences from nginx, with pingd's status.
         private static let differences: [(path: String, fields: [String], status: Int)] = [
             ("/.env", [], 404), ("/docs/../plain", [], 404), ("/./plain", [], 404),
             ("/docs%2Findex.html", [], 404), ("/private", [], 403), ("/docs/deep/", [], 404),
