@@ -14,6 +14,9 @@ import TextForms
 ///
 /// One thread of its own reads and writes, in the order of the calls. So a write never overtakes
 /// the read of the same file, and a disk that hangs holds up no other thread.
+///
+/// If the disk is full or hangs, the gateway keeps serving, but orders nothing in the first hour
+/// after its start: without its disk it cannot know whether it has just ordered and crashed.
 final class CertificateStore: Sendable {
     private static let fileLimit: Int = 8 * ACMEResponse.bodyLimit
     /// Of the 255 bytes of a file's name, this leaves enough for the ending of a draft.

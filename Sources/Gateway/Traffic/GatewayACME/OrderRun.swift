@@ -8,6 +8,9 @@ import Reactor
 import TLS
 
 /// Carries out one `OrderAttempt`, from the claim among the gateways to the certificate.
+///
+/// It first fetches a challenge itself. It reports a failure and orders all the same, because the
+/// host may be reachable only from outside.
 struct OrderRun: Sendable {
     var attempt: OrderAttempt
     let authority: ACMEClient

@@ -3,6 +3,11 @@
 import TextForms
 
 /// Decides what one gateway does next for the certificate of one host.
+///
+/// A renewal is due when the CA suggests it to any gateway, or after two thirds of the
+/// certificate's lifetime, which ends with its issuer's at the latest. A gateway that finds a
+/// renewed certificate due immediately has a clock that is ahead, and leaves the host to the others
+/// for up to 72 hours. docs/internals/formats.md#one-order has the steps of an order.
 package struct HostPlan: Sendable {
     package enum Action: Equatable, Sendable {
         /// The certificate is good until this time.

@@ -5,6 +5,10 @@
 /// The driver calls `isUpheld`, `begin`, `start`, `receive` and `proceed` in that order, and ends
 /// with `giveWay`, `finish` or `fail`. The attempt is over once the table has lost its claim: to a
 /// reload, an operator's request, or another gateway's certificate.
+///
+/// A stored order is resumed until the CA calls it invalid or unknown, for a day at most, or for
+/// the remaining time of the old certificate. Of the certificates that exist, one a week is given
+/// up for its age.
 package struct OrderAttempt: Sendable {
     /// Seconds for which a stored order is resumed.
     private static let resumeTime: Int64 = 86_400

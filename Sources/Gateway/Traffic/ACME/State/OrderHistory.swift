@@ -4,6 +4,17 @@
 ///
 /// Gateways store and share it, so that neither a restart nor another gateway ends a pause. All
 /// times are seconds since 1970. 0.5.0 drops the optional numbers when it passes a history on.
+///
+/// The pauses keep within the limits of Let's Encrypt (https://letsencrypt.org/docs/rate-limits/):
+///
+/// - After a failed validation or a rejected host, `pauses`; after any other failure, at most
+///   `outagePause`. A reload ends both. Neither exceeds an eighth of the old certificate's
+///   remaining time, unless that is less than a minute.
+/// - After four failed validations within an hour, the rest of that hour.
+/// - After a certificate that was lost, or replaced in the first quarter of its life, none the
+///   first time in a week, and then 1, 36 and 72 hours.
+/// - After `Retry-After`, up to a week for a rate limit, and otherwise up to 30 minutes. The limit
+///   of 50 certificates a week for a domain is not counted here, and is left to that header.
 package struct OrderHistory: Codable, Equatable, Sendable {
     private static let hour: Int64 = 3_600
     private static let week: Int64 = 7 * 24 * hour

@@ -5,6 +5,9 @@ import HTTPServer
 import Synchronization
 
 /// The challenges of ACME: those of this node's orders, of another gateway, and of a folder.
+///
+/// A gateway that handles challenges passes none to an application, which could otherwise get a
+/// certificate for the whole host.
 final class ChallengeRoute: Sendable {
     /// Returns the answer to a token of an order for a host.
     typealias Answers = @Sendable (_ host: String, _ token: String) -> String?
