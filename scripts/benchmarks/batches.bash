@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Measures batches of 1,000 small messages between two nodes, and between two NATS servers, and what
-# a backlog of them costs; sourced by scripts/bench, after measurements.bash. docs/benchmarks
+# a backlog of them costs; sourced by scripts/bench, after measurements.bash. docs/benchmarks.md
 # says what each side guarantees.
 
 # The kinds of lines, as in gobatches/shapes.go.

@@ -5,6 +5,10 @@
 
 Without PROGRAM, bodies go straight to the application. The parts are bodies, batches and backlogs.
 networks.bash runs this file.
+
+A router holds each packet for 40 ms in each direction, and a second series limits the link to 50
+Mbit/s. A body is sent for 6 s, and its first 2 s are left out of the rate. A request at the start
+of a download is slow, because it shares the connection and waits for TCP's slow start.
 """
 
 import base64

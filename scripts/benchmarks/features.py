@@ -77,7 +77,7 @@ class Site:
         self.files.mkdir()
         script = text("Tests/Campaigns/**/*.py", 400_000)
         contents = {"small": os.urandom(1024), "photo.jpg": os.urandom(150_000),
-                    "page.html": text("docs/api/*.md", 40_000), "script.js": script,
+                    "page.html": text("docs/proxy/*.md", 40_000), "script.js": script,
                     "packed.js": script, "packed.js.gz": gzip.compress(script)}
         for name, content in contents.items():
             (self.files / name).write_bytes(content)

@@ -5,6 +5,10 @@
 
 Prints the seconds since START, a Unix time, or inf after two minutes: nodes that have too little
 CPU time suspect each other, which costs them more. Asks one node at a time, to take little of it.
+
+Run this measurement alone. Rounds differ by a factor of two, because a node that misses a rumour
+waits for its next push/pull. 500 nodes overload two cores: a node answers no ping during the 30 to
+80 ms of CPU time in which it merges a large table, and can wait half a minute for that time.
 """
 import sys
 import time

@@ -5,6 +5,15 @@
 
 KIND is systemd (the packaged unit, in a container), bare (no supervisor) or haproxy (its reload).
 Run it as root of a new network namespace. Failures are also listed on standard error.
+
+The only gateway of three nodes restarts. Before each restart, ten idle connections through a
+forward and an event stream are opened. Fifteen clients of all kinds each send a request 20 ms after
+their last response, and retry none. A refusal lasts from a client's first refused request to its
+first accepted one. Without a supervisor, a connection that arrives just as the listener closes is
+reset; expect up to three in a series.
+
+haproxy reloads in master-worker mode. Its previous worker keeps the idle connections and the stream
+open, whereas pingd closes them.
 """
 
 import contextlib

@@ -4,6 +4,9 @@
     links.py PROGRAM [FLAG...]
 
 Each fault has a cluster of its own, and all run at once. networks.bash runs this file.
+
+A fault lasts 15 to 24 s. One node begins a confirmed message, a call and a proxied GET for another
+every 100 ms, and the result is the longest time without a success.
 """
 
 import collections

@@ -1,7 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Measures a job queue of three nodes, a work queue of three NATS servers, and a table of PostgreSQL
-# with a standby; sourced by scripts/bench, after batches.bash. docs/benchmarks has the method.
+# with a standby; sourced by scripts/bench, after batches.bash. docs/benchmarks.md has the method.
+#
+# queue-delay times one job at a time until a waiting worker has it, for all nine pairs of servers.
+# queue-crash lasts from kill -9 of the first holder, or of JetStream's leader, until a later job is
+# acknowledged; clients use the two other servers, and give up a request after 250 ms. queue-disk is
+# the longest time without a confirmed or an acknowledged job after the first holder's ext4 is
+# frozen or filled. queue-restart counts a client's rounds from the first holder's SIGTERM until
+# pingctl wait --well ends, and for at least 30 s. pingd deletes a finished job's record a minute
+# later, which only --queue-seconds 120 or more includes.
 
 # ask_goqueues KIND OPTION...: about the three servers that were started.
 ask_goqueues() {

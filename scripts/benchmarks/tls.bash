@@ -2,6 +2,9 @@
 #
 # What scripts/bench measures of the API over TLS; sourced by it, after measurements.bash. nginx has
 # the same certificate, and answers with the bytes that pingd has answered with before.
+#
+# Both servers have the same certificate (ECDSA, P-256). The machine's settings for OpenSSL are
+# ignored, because another curve changes the cost of a handshake severalfold.
 
 make_certificate() {
     [[ -s $scratch/tls.pem ]] && return

@@ -3,6 +3,9 @@
 # What scripts/bench measures of visitors' traffic; sourced by it, after proxies.bash. Two hops lead
 # to the applications: two nodes with a gossip key, or two haproxy with TLS between them. The site
 # is nginx, and the chat is streams.py.
+#
+# Each stream carries 100 kB before it falls silent. A client that never reads holds 1.2 MB of the
+# kernel's memory; once all sockets exceed net.ipv4.tcp_mem, Linux slows every connection.
 
 # Ports above base: the chat, the first hop, and the second of haproxy.
 chat_offset=41 public_offset=42 site_forward_offset=43 chat_forward_offset=44 to_second_hop=4

@@ -4,6 +4,10 @@
 Each draw has 3 to 6 nodes with a host each. It takes up to a minute, and five run at once. Prints
 the wrong answers of `pingctl doctor`, and the counts. The folder .build/faults gets each draw's
 logs, and what the doctor has said. --pingd needs a pingsim beside it.
+
+The doctor is right if it names the member, pair or group, with a finding that has the cause. A draw
+is judged only if its faults are present in the first second of the run: the doctor rarely finds a
+fault that is over or pauses, or one that has kept a node from ever joining.
 """
 
 from lab.campaign import Campaign, Option
