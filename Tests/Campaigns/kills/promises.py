@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A class for each row of docs/operate/failures.md: it makes requests, and compares what the nodes
-have accepted with what happened."""
+"""A class for each promise (docs/operate/failures.md): it makes requests, and compares what the
+nodes have accepted with what happened."""
 
 import collections
 import itertools
