@@ -6248,7 +6248,9 @@ components:
         error: { type: string, description: The human-readable reason for a failure. }
         code:
           type: string
-          description: The machine-readable reason for a failure.
+          description: >-
+            The machine-readable reason for a failure. `given-up` means that an operator cancelled
+            the message, or that it failed its checksum in the sender's outbox.
           enum:
             - timed-out
             - connection-refused

@@ -7,6 +7,15 @@ import Testing
 
 extension RealPrograms {
     /// The same bursts at `rate-limit` and at nginx's `limit_req`, as docs/proxy/sites.md pairs them.
+    ///
+    /// The two differ in these ways:
+    /// - pingd's burst is the count itself. nginx's is `burst` plus one, and none by default.
+    /// - pingd never delays a request. nginx does, unless it has `nodelay`.
+    /// - pingd returns 429 with `Retry-After`, and nginx 503 by default.
+    /// - pingd counts an IPv6 client by its /64, and nginx by its address.
+    /// - nginx counts in thousandths of a request per second, so `10r/m` means one every 6.02 s.
+    /// - In a full table, pingd keeps the clients that it is limiting. nginx drops the least
+    ///   recently used.
     @Suite(.enabled(if: TestRun.has("nginx"), "no nginx: scripts/test --peers"))
     struct RateLimitPeerTests {
         private static let count: Int = 5

@@ -89,6 +89,12 @@ extension RealPrograms {
             "/%zz",
         ]
         /// The intended differences from nginx, with pingd's status.
+        ///
+        /// nginx serves hidden names, dot segments and links to private files, and takes `%2F` for
+        /// a slash. It returns 301 and then 403 for a folder without an index, and needs
+        /// `try_files` to find `about.html` as `/about`. It returns 416 for a malformed range and
+        /// several parts for several ranges, where pingd sends the whole file. It requires both
+        /// conditions to match, whereas `If-None-Match` decides alone at pingd.
         private static let differences: [(path: String, fields: [String], status: Int)] = [
             ("/.env", [], 404), ("/docs/../plain", [], 404), ("/./plain", [], 404),
             ("/docs%2Findex.html", [], 404), ("/private", [], 403), ("/docs/deep/", [], 404),
@@ -204,7 +210,7 @@ extension RealPrograms {
         }
 
         @Test(.enabled(if: TestRun.has(FrontProxy.Kind.nginx.program)), arguments: [UInt64(1)])
-        func `a folder answers as nginx does, except where its page says so`(seed: UInt64) throws {
+        func `a folder answers as nginx does, except where listed above`(seed: UInt64) throws {
             var random = SplitMix64(seed: seed)
             for (name, size) in Self.sizes.sorted(by: <) {
                 let words: [UInt64] = (0...size / 8).map { _ in random.next() }

@@ -13,6 +13,10 @@
 /// waitress 3 and Apache 2.4 drop it. gunicorn 27 still obeys `SCRIPT_NAME` from loopback. PHP's
 /// own server and uvicorn with httptools turn trailers into headers.
 ///
+/// Other proxies filter less by default. nginx 1.22, haproxy 2.6, Caddy 2.6 and Traefik 3.7 all
+/// pass `Forwarded`, `X-Original-URL`, `X-Script-Name` and `Proxy`. Of those, only nginx removes
+/// aliases and `Upgrade: h2c`, and only Traefik replaces `X-Real-IP`.
+///
 /// Not an `OptionSet`, whose literals take thousands of instructions in another target.
 @usableFromInline
 package struct FieldCategories: BitwiseCopyable, Hashable, Sendable {
