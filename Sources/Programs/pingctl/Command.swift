@@ -170,7 +170,8 @@ struct FollowOptions: ParsableArguments {
     /// `nil` if the command line does not say.
     @Option(
         help: ArgumentHelp(
-            "How long to try again after the connection breaks; 0s means not at all. (default: 1m)",
+            "How long to keep reconnecting after the connection is lost; 0s disables it. (default: "
+                + "1m)",
             valueName: "duration"
         ),
         transform: DurationText.zeroOrMore

@@ -27,7 +27,7 @@ extension PingctlError {
         case .unconfirmed:
             FailureText(
                 "leave stops the node, and needs a terminal to ask for confirmation",
-                nextStep: "to confirm it now, pass --yes"
+                nextStep: "to confirm without a terminal, pass --yes"
             )
         case .isHTTPPort(let address):
             FailureText(
@@ -155,7 +155,7 @@ extension PingctlError {
             )
         case .unusableCredentials(let sentence): FailureText(quoting: sentence)
         case .exhausted(let errno):
-            FailureText("cannot begin: \(SystemText.of(errno))", nextStep: "try again")
+            FailureText("cannot start: \(SystemText.of(errno))", nextStep: "try again")
         case .transfer(let error, let server):
             FailureText(error.problem(at: server), nextStep: error.nextStep)
         case .foreignAnswer(401, let server):
@@ -165,7 +165,7 @@ extension PingctlError {
             )
         case .foreignAnswer(407, let server):
             FailureText(
-                "a proxy before \(server) requires a user and a password",
+                "a proxy in front of \(server) requires a user and a password",
                 nextStep: "write them into its URL, http://USER:PASSWORD@HOST (--proxy)"
             )
         case .foreignAnswer(let status, let server):
@@ -210,17 +210,17 @@ extension TransferError {
         case .connectionTimedOut: "cannot reach \(server): timed out"
         case .proxyFailed(let proxy): "cannot reach \(server) through the proxy \(proxy)"
         case .proxyRefused(let proxy, let status):
-            "the proxy \(proxy) refuses a connection to \(server) with status \(status)"
+            "the proxy \(proxy) rejected the connection to \(server) with status \(status)"
         case .answerTimedOut: "\(server) did not respond in time"
-        case .connectionLost: "\(server) closed the connection without a whole response"
-        case .streamEnded: "\(server) has ended the stream of events"
+        case .connectionLost: "\(server) closed the connection before the response was complete"
+        case .streamEnded: "\(server) closed the event stream"
         case .noResponse: "\(server) closed the connection without a response"
         case .silent(let duration): "\(server) has sent nothing for \(duration.text)"
         case .answerTooLarge(let limitBytes):
             "the response of \(server) is larger than \(limitBytes >> 20) MiB"
         case .untrusted: "the certificate of \(server) is not trusted, or is for another host"
         case .certificateUnusable: "cannot use your certificate or its key"
-        case .authorityUnusable: "cannot read the file of the CA"
+        case .authorityUnusable: "cannot read the CA file"
         case .certificateRefused: "\(server) requires a client certificate that it trusts"
         case .notTLS: "\(server) does not accept a TLS connection"
         case .notHTTP: "\(server) does not speak HTTP"

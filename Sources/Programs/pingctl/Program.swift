@@ -79,9 +79,9 @@ enum Program {
 struct PingctlCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pingctl",
-        abstract: "Shows and steers a pingd cluster: members, sites, jobs and messages.",
+        abstract: "Inspects and manages a pingd cluster: members, sites, jobs and messages.",
         discussion: """
-            pingctl -h shows only the commands of daily work.
+            pingctl -h shows only the most common commands.
 
             EXAMPLES
               pingctl status

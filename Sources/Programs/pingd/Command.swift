@@ -52,25 +52,29 @@ enum Invocation {
 struct PingdCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pingd",
-        abstract: "Runs a member of a memberlist cluster, with an HTTP API.",
+        abstract: "Turns a few Linux hosts into a cluster, with no central server.",
         discussion: """
-            pingd -h shows only the settings that most nodes need.
+            Any program can ask who is alive (GET /members) and message other hosts (POST /send), \
+            with curl or pingctl. pingd speaks HashiCorp's memberlist protocol, and includes an \
+            HTTPS reverse proxy and a replicated job queue. pingd -h shows only the most common \
+            settings.
 
-            Every flag is also an environment variable (PINGD_HTTP_HOST for --http-host; lists are \
-            separated by commas) and a key of the same name in the YAML files of --config. Flags \
-            override variables, variables override files. An empty variable is ignored, unless \
-            it lists what is permitted. JOIN_ADDR is the same as PINGD_JOIN. Times are written \
-            like 500ms, 1h30m or 3d, and sizes like 65536 or 64MiB.
+            Every flag can also be set as an environment variable (PINGD_HTTP_HOST for \
+            --http-host, with lists separated by commas), or as a key of the same name in the YAML \
+            files of --config. Flags override variables, and variables override files. An empty \
+            variable is ignored, unless it is an allowlist. JOIN_ADDR is an alias for PINGD_JOIN. \
+            Write durations like 500ms, 1h30m or 3d, and sizes like 65536 or 64MiB.
 
-            pingd logs to standard error, and prints the messages of the demo (--ping) to \
-            standard output. SIGTERM or SIGINT finishes open requests and stops; a second stops at \
-            once. SIGHUP reloads the files: log level, keys, tags, services, and the HTTP API's \
-            certificates, tokens, permissions, host names and limits. If any setting is wrong, \
-            nothing changes. Open requests that the new settings refuse end. SIGUSR1 opens the \
-            access log again. SIGUSR2, SIGQUIT and the like are ignored.
+            pingd logs to standard error, and prints the messages of the demo (--ping) to standard \
+            output. On SIGTERM or SIGINT, it finishes in-flight requests and exits; a second \
+            signal stops it immediately. SIGHUP reloads the configuration files: log level, keys, \
+            tags, services, and the HTTP API's certificates, tokens, permissions, hostnames and \
+            limits. If any setting is invalid, nothing changes. In-flight requests that the new \
+            settings would reject are closed. SIGUSR1 reopens the access log. SIGUSR2, SIGQUIT and \
+            similar signals are ignored.
 
             Under systemd, pingd supports Type=notify, the watchdog, socket activation and the \
-            descriptor store.
+            file descriptor store.
 
             EXAMPLES
               pingd --name web1
@@ -119,7 +123,7 @@ struct PingdCommand: ParsableCommand {
 struct ConfigurationFlags: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "YAML file with settings, or a folder of such files; repeatable. Also PINGD_CONFIG.",
+            "YAML configuration file, or a folder of them; repeatable. Environment: PINGD_CONFIG.",
             valueName: "path"
         )
     )
@@ -127,8 +131,8 @@ struct ConfigurationFlags: ParsableArguments {
 
     @Flag(
         help: """
-            Check the settings and whether a start would succeed, print their values, and exit \
-            with 0, 64 or 78.
+            Validate the settings, check that pingd could start, print the values, and exit with \
+            0, 64 or 78.
             """
     )
     var checkConfig = false
@@ -136,8 +140,8 @@ struct ConfigurationFlags: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Send SIGHUP to the pingd with this process id, wait for the reload, and exit with 0, \
-            with 78 if it failed, or with 1 if there is no answer.
+            Send SIGHUP to the pingd with this process id, and wait for the reload. Exits with 0 \
+            on success, 78 if the reload failed, or 1 if there is no response.
             """,
             valueName: "pid"
         )

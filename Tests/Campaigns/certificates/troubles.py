@@ -68,7 +68,7 @@ def trial(site: Site) -> str:
         expect("the trial's result", lambda: all(
             "Caddy" in one.row()["trialIssuer"] and one.row(HOSTS[1])["untrusted"]
             for one in site.gateways))
-    check("Visitors keep the one above" in first.tell("certificates").stdout, "no result")
+    check("Clients still get the one above" in first.tell("certificates").stdout, "no result")
     expect("the finding", lambda: first.findings()["certificate-untrusted"]["subject"] == HOSTS[1])
     first.end(signal.SIGTERM)
     first.start()

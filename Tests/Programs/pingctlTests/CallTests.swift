@@ -71,8 +71,8 @@ import Testing
         let unread = try call("deaf", ["--file", "-"], input: long)
         #expect(unread == .init(status: 0, output: "heard", errors: ""))
         for (method, sentence) in [
-            ("fail", "no such thing"), ("mute", "sh ended with exit code 4"),
-            ("dies", "sh was ended by signal 9"), ("slow", "sh has not answered within 1s"),
+            ("fail", "no such thing"), ("mute", "sh exited with code 4"),
+            ("dies", "sh was killed by signal 9"), ("slow", "sh did not finish within 1s"),
             ("big", "larger than 1048576 bytes"),
         ] {
             let failed = try call(method)

@@ -246,7 +246,7 @@ import Testing
         _ = try start(at: socket)
         _ = try #require(watched.errors.wait(for: "the node has restarted"))
         let errors = watched.errors.text
-        #expect(errors.contains("has ended the stream") == (signal == SIGTERM))
+        #expect(errors.contains("closed the event stream") == (signal == SIGTERM))
         #expect(errors.contains("may be lost") == (signal == SIGKILL || missesRun))
     }
 

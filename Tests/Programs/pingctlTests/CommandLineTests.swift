@@ -22,8 +22,8 @@ import Testing
         (["jobs"], "unknown command \"jobs\"; use pingctl queues, or pingctl queues jobs NAME"),
         (
             ["stop"],
-            "unknown command \"stop\"; use systemctl stop pingd; pingctl leave retires the host "
-                + "for good"
+            "unknown command \"stop\"; use systemctl stop pingd; pingctl leave removes the host "
+                + "permanently"
         ),
         (
             ["members", "--tag", "a=b"],

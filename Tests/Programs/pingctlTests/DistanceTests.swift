@@ -150,7 +150,7 @@ import Testing
         #expect(tunnel.status == 69)
         #expect(
             tunnel.errors.contains(
-                "the proxy \(address) refuses a connection to https://node.invalid "
+                "the proxy \(address) rejected the connection to https://node.invalid "
                     + "with status 407"
             )
         )

@@ -151,7 +151,7 @@ import Testing
             ]
         )
         #expect(outcome.output == "42 1\n42 2\n43 1\n")
-        let what = "pingctl: event 42 (member-leave of web3): sh ended with exit code 3; "
+        let what = "pingctl: event 42 (member-leave of web3): sh exited with code 3; "
         let words = what + "trying again in 1s\n" + what + "skipped after attempt 2\n"
         #expect(outcome.errors.hasPrefix(words), "\(outcome.errors)")
     }

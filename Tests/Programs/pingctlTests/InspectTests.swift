@@ -84,7 +84,7 @@ import Wire
         #expect(
             page.status == 0 && page.output.contains("no problems found with the 1 listed member:")
         )
-        #expect(page.output.contains("unseen   Members that ended more than half a minute ago"))
+        #expect(page.output.contains("unseen   Members that stopped more than half a minute ago"))
         #expect(try body(inspect(address, "--no-ping", "--json")).unseen.count == 2)
     }
 

@@ -131,7 +131,7 @@ import Testing
         }
         let outcome = try TestProgram("pingctl").run(["queues", "purge", "q", "--url", server.url])
         #expect(outcome.status == 2 && outcome.output == "deleted 4 jobs\n")
-        #expect(outcome.errors.contains("there may be more jobs: two is away"))
+        #expect(outcome.errors.contains("there may be more jobs: two is down"))
     }
 
     @Test func `a purge spares the jobs after its cutoff, and refuses one that is no past time`()
@@ -171,7 +171,7 @@ import Testing
             "unpause q", "purge q",
         ] {
             let errors = try one.run("queues \(command)", exitingWith: 2).errors
-            #expect(errors.contains(": two is away, does not answer"), "\(command): \(errors)")
+            #expect(errors.contains(": two is down, not responding"), "\(command): \(errors)")
         }
         let cancelled = try one.run("queues show q \(all[1])", exitingWith: 2).output
         #expect(cancelled.contains("done (cancelled)"))

@@ -265,7 +265,7 @@ import Testing
         let words = ["-o", "template={{name}}", "--watch", "--", "sh", "-c", script]
         let outcome = try run(words, server)
         #expect(outcome.output == "done\n")
-        #expect(outcome.errors.hasPrefix("pingctl: sh ended with exit code 3\n"))
+        #expect(outcome.errors.hasPrefix("pingctl: sh exited with code 3\n"))
         #expect(server.requests[1].hasPrefix("GET /members?state=alive%2Csuspect&after=1&wait=1s "))
     }
 

@@ -237,7 +237,7 @@ import Testing
             #expect(outcome.status == 0)
             #expect(server.requests[0].hasPrefix(start))
             #expect(body(server.requests[0]) == expected)
-            #expect(outcome.errors.contains("this lasts until the node ends") != isSaved)
+            #expect(outcome.errors.contains("this lasts until the node stops") != isSaved)
         }
     }
 

@@ -85,7 +85,9 @@ import Testing
         let head = try nodes[1].ask(["proxy", "node1", "/", "-I"])
         #expect(head.status == 1)
         #expect(
-            head.errors == "pingctl: the node refuses with status 404; a GET request shows why\n"
+            head.errors
+                == "pingctl: the node rejected the request with status 404; "
+                + "a GET request shows why\n"
         )
         #expect(application.requests.isEmpty)
     }
@@ -120,7 +122,7 @@ import Testing
         // The connection closes before the whole body has come.
         nodes[1].program.send(signal: SIGKILL)
         #expect(try running.waitForExit() == 75)
-        #expect(running.errors.waitForEnd().contains("without a whole response"))
+        #expect(running.errors.waitForEnd().contains("before the response was complete"))
     }
 
     @Test(.whenAsked) func `an application that says nothing is waited for no longer than asked`()

@@ -60,8 +60,8 @@ import Testing
     @Test(arguments: [
         (
             #"{"silent":["web4"]}"#,
-            "no answer from web4\npingctl: programs there must serve the query, for example with "
-                + "pingctl query serve"
+            "no answer from web4\npingctl: an application there must serve the query, "
+                + "for example with pingctl query serve"
         ),
         (#"{"silent":[]}"#, "no member matches, so the query was not sent; see pingctl members"),
     ])

@@ -222,16 +222,16 @@ import Testing
         let words = ["--url", server.url] + command.split(separator: " ").map(String.init)
         let outcome = try TestProgram("pingctl").run(words)
         #expect(outcome.status == 2 && outcome.output == "")
-        #expect(outcome.errors.contains("there may be more jobs: back1 is away"))
-        #expect(outcome.errors.contains("or is moving jobs"))
+        #expect(outcome.errors.contains("there may be more jobs: back1 is down"))
+        #expect(outcome.errors.contains("or moving jobs"))
     }
 
     @Test(arguments: [
-        ("send --queue q --text x --to a", "--to does not fit --queue"),
-        ("send --queue q --text x --durable", "--durable does not fit --queue"),
+        ("send --queue q --text x --to a", "--to cannot be used with --queue"),
+        ("send --queue q --text x --durable", "--durable cannot be used with --queue"),
         ("send --text x --delay 1s", "--delay works only for jobs"),
         ("send --queue a/b --text x", "a queue's name must be"),
-        ("consume --queue q --topic t", "--topic does not fit --queue"),
+        ("consume --queue q --topic t", "--topic cannot be used with --queue"),
         ("consume --queue q --parallel 2", "need a command"),
         ("consume c --kill-after 2s -- true", "work only for jobs"),
         ("consume --queue q --no-retry-exit 65", "need a command"),

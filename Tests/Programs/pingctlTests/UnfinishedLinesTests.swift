@@ -175,7 +175,7 @@ import Testing
             )
         }
         let outcome = try Self.run(server, ["--wait", "delivered", "-o", "json"])
-        #expect(outcome.status == 2 && outcome.errors.contains("1 of them wait no more"))
+        #expect(outcome.status == 2 && outcome.errors.contains("1 of them are no longer waiting"))
         #expect(outcome.output.contains(#""sent":1,"delivered":1,"failed":1,"pending":0"#))
     }
 

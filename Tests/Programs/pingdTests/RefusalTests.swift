@@ -252,7 +252,7 @@ import Testing
         #expect(
             try Settings.refusal(hostName: nil)
                 == StartFailure(
-                    sentence: "this machine has no usable host name; "
+                    sentence: "this machine has no usable hostname; "
                         + "give the node one with --name",
                     exitStatus: .configuration
                 )

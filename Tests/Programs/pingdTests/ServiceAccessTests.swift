@@ -22,7 +22,7 @@ import Testing
         ("service-allow: {}", "is empty"),
         ("service-allow: {admin: [], db: a}", "the rule for admin names no member"),
         ("service-allow: {admin: }", "names no member"),
-        ("service-allow: admin/blue=a", "holds for all instances"),
+        ("service-allow: admin/blue=a", "applies to all instances"),
         ("service-allow: {admin: role=ops}", "like tag:role=web"),
         ("service-allow: admin=*,!web", "is not valid"),
         ("service-allow: db=a admin=b", "is not valid"),

@@ -384,7 +384,7 @@ import Testing
         ("a.test: {auth: l/v, auth-host: \"https://auth.test\"}", "is not a host"),
         ("a.test: {request-header: {X-Script-Name: /x}}", "beside strip-prefix"),
         ("a.test/x: {strip-prefix: true, request-header: {X-Script-Name: /y}}", "stripped prefix"),
-        ("a.test: {auth: l/v, auth-headers: [Host]}", "no header that a login server can set"),
+        ("a.test: {auth: l/v, auth-headers: [Host]}", "not a header that a login server can set"),
         ("a.test/y: {redirect: //evil.test}", "neither a path nor a URL"),
         ("a.test/y: {redirect: /y/z}", "FILE:4: site: a.test/y is redirected in a circle"),
         ("a.test/y: {redirect: /z}\n  a.test/z: {redirect: \"https://A.test/y\"}", "in a circle"),
@@ -397,7 +397,7 @@ import Testing
         ("a.test/y: {redirect: \"http://a.test:80/z/../y\"}", "in a circle"),
         ("a.test/y: {request-header: {A=secret: x}}", #""A..." is not a header"#),
         ("a.test/y: {respond: /none.txt}", "/none.txt"),
-        ("a.test/y: {respond: 404, redirect: /}", "exclude each other"),
+        ("a.test/y: {respond: 404, redirect: /}", "mutually exclusive"),
         (
             "a.test/x: {strip-prefix: true}\n  a.test/admin: {auth: l/v}",
             "FILE:5: site: a.test/x/admin leads to the service web around the key auth"

@@ -427,7 +427,7 @@ import Testing
             "apr1, the MD5 hash of htpasswd; write it with htpasswd -B"
         ),
         (String(user.dropLast()), "cannot check"),
-        (user + "\n" + user, ":2: the user stands twice"),
+        (user + "\n" + user, ":2: the user is listed twice"),
         (user + user, ":1: two users share a line"),
         (user.replacing("$04$", with: "$20$"), "cost"),
     ])

@@ -66,7 +66,7 @@ import Testing
 
     @Test func `a file with the ending of other proxies is not skipped silently`() throws {
         try write(["a.conf": "name: a"])
-        #expect(try refusal() == "--config: a.conf would be skipped; let it end in .yaml")
+        #expect(try refusal() == "--config: a.conf would be skipped; rename it to end in .yaml")
     }
 
     @Test func `the variable takes several paths`() throws {

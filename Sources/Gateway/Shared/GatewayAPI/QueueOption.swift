@@ -25,35 +25,35 @@ extension QueueOption<Duration> {
         range: .seconds(1) ... .seconds(43_200),
         standard: .seconds(30),
         example: "30s",
-        help: "Time until a dead worker loses a job"
+        help: "Time until a crashed worker's job is released"
     )
     package static let delay = Self(
         field: .delay,
         range: .zero...year,
         standard: .zero,
         example: "5m",
-        help: "Time until a worker may have a new job"
+        help: "Delay before a new job can run"
     )
     package static let ttl = Self(
         field: .ttl,
         range: .seconds(1)...year,
         standard: .seconds(168 * 3_600),
         example: "24h",
-        help: "How long after its delay a job may start"
+        help: "How long a job can wait to start after its delay"
     )
     package static let backoff = Self(
         field: .backoff,
         range: .zero ... .seconds(86_400),
         standard: .seconds(10),
         example: "10s",
-        help: "Longest pause after the first failure, which then doubles up to an hour"
+        help: "Maximum back-off after the first failure, which then doubles up to an hour"
     )
     package static let sqsWait = Self(
         field: .sqsWait,
         range: .zero ... .seconds(20),
         standard: .zero,
         example: "20s",
-        help: "How long a poll through SQS waits that names no time"
+        help: "Default wait time of an SQS long poll"
     )
     /// Its standard of zero means that the findings use their own times.
     package static let maxWait = Self(
@@ -61,7 +61,7 @@ extension QueueOption<Duration> {
         range: .seconds(1)...year,
         standard: .zero,
         example: "1h",
-        help: "How long a job may be due or run without an alarm"
+        help: "How long a job can be due or running before pingctl status reports it"
     )
 
     private static var year: Duration { .seconds(365 * 86_400) }

@@ -12,10 +12,10 @@ struct ProxyCommand: ClientCommand {
         name: "proxy",
         abstract: "Sends an HTTP request to a member's application, and prints the response.",
         discussion: """
-            The nodes pass the request to the application beside the member (pingd --upstream). \
-            The options are those of curl. An error of the application is a response like any \
-            other, unless --fail is given. Errors of the nodes go to standard error. --timeout is \
-            the time until the response begins.
+            The nodes relay the request to the application on the member's host (pingd \
+            --upstream). The options are the same as curl's. An error response from the \
+            application is printed like any other, unless you pass --fail. Errors from the nodes \
+            go to standard error. --timeout limits the time until the response begins.
 
             EXAMPLES
               pingctl proxy web2 '/users?page=2'
@@ -27,7 +27,10 @@ struct ProxyCommand: ClientCommand {
     )
 
     @Argument(
-        help: ArgumentHelp("Name of the member whose application is asked.", valueName: "member"),
+        help: ArgumentHelp(
+            "Name of the member whose application receives the request.",
+            valueName: "member"
+        ),
         completion: MemberNames.completion
     )
     var member: String
@@ -37,21 +40,21 @@ struct ProxyCommand: ClientCommand {
 
     @Option(
         name: [.customShort("X"), .customLong("request")],
-        help: ArgumentHelp("The method. (default: GET; POST with --data)", valueName: "method")
+        help: ArgumentHelp("HTTP method. (default: GET; POST with --data)", valueName: "method")
     )
     var method: String?
 
     @Option(
         name: [.customShort("H"), .customLong("header")],
-        help: ArgumentHelp("A header, \"Name: value\"; repeatable.", valueName: "field")
+        help: ArgumentHelp("Request header, as \"Name: value\"; repeatable.", valueName: "field")
     )
     var fields: [String] = []
 
     @Option(
         name: [.customShort("d"), .customLong("data")],
         help: ArgumentHelp(
-            "The body: a text, @FILE, or @- for standard input. Several are joined with &. "
-                + "Without a Content-Type in -H, it is sent as a form.",
+            "Request body: text, @FILE, or @- for standard input. Multiple values are joined with "
+                + "&. It is sent as a form unless -H sets a Content-Type.",
             valueName: "data"
         )
     )
@@ -71,7 +74,7 @@ struct ProxyCommand: ClientCommand {
 
     @Flag(
         name: [.customShort("f"), .customLong("fail")],
-        help: "Print nothing if the status is 400 or higher; the exit code is 1."
+        help: "If the status is 400 or higher, print nothing and exit with 1."
     )
     var fail = false
 
@@ -187,7 +190,9 @@ struct ProxyCommand: ClientCommand {
             ProblemBody(
                 title: "",
                 status: reply.status,
-                detail: "the node refuses with status \(reply.status); a GET request shows why",
+                detail:
+                    "the node rejected the request with status \(reply.status); a GET request "
+                    + "shows why",
                 code: "",
                 retryable: false
             )

@@ -11,11 +11,11 @@ import TextForms
 struct QueryCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         name: "query",
-        abstract: "Asks the applications of all members a question, or answers such queries.",
+        abstract: "Sends a query to the applications on all members, or answers queries.",
         discussion: """
-            If the first argument is not one of the subcommands, it is the name of the query to \
-            send. Programs beside the members answer it. In a Serf cluster, the event handlers of \
-            Serf's agents answer too.
+            If the first argument is not a subcommand, it is the name of the query to send. \
+            Applications on the members' hosts answer it. In a Serf cluster, the event handlers of \
+            Serf agents answer too.
 
             EXAMPLES
               pingctl query load
@@ -30,12 +30,12 @@ struct QueryCommand: ParsableCommand {
 struct AskQueryCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "ask",
-        abstract: "Sends a query to members, and prints each answer when it arrives.",
+        abstract: "Sends a query to members, and prints each answer as it arrives.",
         discussion: """
-            Each line of an answer begins with the name of the member. The query ends when all \
-            members have answered, or after --timeout, at most 60s. Members that did not answer \
-            are named on standard error; the exit code is then 2, or 1 if there is no answer at \
-            all. The word ask can be left out, unless the query has the name of a subcommand.
+            Each line of an answer starts with the member's name. The query finishes when all \
+            members have answered, or after --timeout (at most 60s). Members that did not answer \
+            are listed on standard error, and the exit code is 2, or 1 if none answered. You can \
+            omit the word ask unless the query has the same name as a subcommand.
 
             EXAMPLES
               pingctl query load
@@ -52,7 +52,7 @@ struct AskQueryCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Name of a member to ask; repeatable. (default: all members)",
+            "Name of a member to query; repeatable. (default: all members)",
             valueName: "name"
         ),
         completion: MemberNames.completion
@@ -62,7 +62,7 @@ struct AskQueryCommand: NodeCommand {
     @Option(
         name: [.customLong("meta"), .customLong("tag")],
         help: ArgumentHelp(
-            "Ask only members with this tag; repeatable, to require several tags.",
+            "Query only members with this tag. Repeat it to require several tags.",
             valueName: "key=value"
         )
     )
@@ -70,7 +70,7 @@ struct AskQueryCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Ask only members with a healthy instance of this service.",
+            "Query only members with a healthy instance of this service.",
             valueName: "name"
         )
     )
@@ -78,7 +78,7 @@ struct AskQueryCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "In a Serf cluster: how many other members also pass each answer on, 0 to 8.",
+            "In a Serf cluster, the number of other members that also relay each answer, 0 to 8.",
             valueName: "number"
         )
     )
@@ -131,12 +131,12 @@ struct AskQueryCommand: NodeCommand {
 
 /// The payload of an event or a query: nothing, a text, or a file.
 struct PayloadOptions: ParsableArguments {
-    @Argument(help: ArgumentHelp("A text to send with it.", valueName: "text"))
+    @Argument(help: ArgumentHelp("Text to send as the payload.", valueName: "text"))
     var text: String?
 
     @Option(
         help: ArgumentHelp(
-            "File to send instead of a text; - is standard input.",
+            "File to send instead of text; - is standard input.",
             valueName: "file"
         ),
         completion: .file()
@@ -179,8 +179,8 @@ struct QueryOutcome {
                 console.complain(
                     silent.isEmpty
                         ? "no member matches, so the query was not sent; see pingctl members"
-                        : "programs there must serve the query, for example with pingctl query "
-                            + "serve"
+                        : "an application there must serve the query, for example with pingctl "
+                            + "query serve"
                 )
             }
             return .no

@@ -10,8 +10,8 @@ struct RPCCommand: ParsableCommand {
         name: "rpc",
         abstract: "Calls a method of a member's application, or serves such calls.",
         discussion: """
-            If the first argument is not one of the subcommands, it is the name of the member to \
-            call. So a program beside one node can call a program beside another.
+            RPC lets an application on one host call an application on another. If the first \
+            argument is not a subcommand, it is the name of the member to call.
 
             EXAMPLES
               pingctl rpc web2 echo --text hello
@@ -30,13 +30,15 @@ struct RPCCommand: ParsableCommand {
 struct CallMethodCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "call",
-        abstract: "Calls a method of a member, and prints the reply.",
+        abstract: "Calls a method on a member, and prints the reply.",
         discussion: """
-            Every node has the methods ping, with an empty reply, and echo. Programs beside the \
-            member can serve others, see pingctl rpc serve. --timeout is the time for the call, at \
-            most 60s. The word call can be left out, unless the member has the name of a \
-            subcommand. With --owner, --near, --service or --meta, write '*' in place of the \
-            member's name. The call goes to the owner of the key, or else to the nearest member.
+            Every node serves the methods ping, which has an empty reply, and echo. Applications \
+            on the member's host can serve others; see pingctl rpc serve. --timeout limits the \
+            call, and is at most 60s. You can omit the word call unless the member has the same \
+            name as a subcommand.
+
+            With --owner, --near, --service or --meta, write '*' instead of the member's name. The \
+            call goes to the owner of the key, or otherwise to the nearest member.
 
             EXAMPLES
               pingctl rpc web2 echo --text hello
@@ -57,13 +59,16 @@ struct CallMethodCommand: ClientCommand {
     var method: String
 
     @Option(
-        help: ArgumentHelp("Call the nearest member, by round-trip time; always 1.", valueName: "1")
+        help: ArgumentHelp(
+            "Call the nearest member by round-trip time. The value must be 1.",
+            valueName: "1"
+        )
     )
     var near: Int?
 
     @Option(
         help: ArgumentHelp(
-            "Call the member that owns this key, see pingctl owner.",
+            "Call the member that owns this key; see pingctl owner.",
             valueName: "key"
         )
     )
@@ -120,10 +125,10 @@ struct CallMethodCommand: ClientCommand {
 struct NextCallCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "next",
-        abstract: "Takes one call from the node, and shows it.",
+        abstract: "Takes one pending call from the node, and shows it.",
         discussion: """
-            Reply to the call with pingctl rpc reply and its id, before --lease ends. If no call \
-            comes within --wait, the exit code is 1.
+            Pass the call's id to pingctl rpc reply before --lease expires. If no call arrives \
+            within --wait, the exit code is 1.
 
             EXAMPLES
               pingctl rpc next
@@ -132,7 +137,7 @@ struct NextCallCommand: NodeCommand {
     )
 
     @Argument(
-        help: ArgumentHelp("Only calls of these methods. (default: any)", valueName: "method")
+        help: ArgumentHelp("Take only calls to these methods. (default: any)", valueName: "method")
     )
     var methods: [String] = []
 
@@ -198,8 +203,8 @@ struct ReplyCommand: ClientCommand {
         name: "reply",
         abstract: "Replies to a call that pingctl rpc next has taken.",
         discussion: """
-            The exit code is 1 if the call already has a reply, if its lease has ended, or if the \
-            caller no longer waits.
+            The exit code is 1 if the call already has a reply, its lease has expired, or the \
+            caller has stopped waiting.
 
             EXAMPLES
               pingctl rpc reply 0f6b1c0e --text QUIET
@@ -210,7 +215,7 @@ struct ReplyCommand: ClientCommand {
     @Argument(help: ArgumentHelp("Id of the call.", valueName: "id"))
     var id: String
 
-    @Flag(help: "The call failed; the content says why, for people.")
+    @Flag(help: "Report that the call failed, with the content as the error message.")
     var failed = false
 
     @OptionGroup(title: "The reply (nothing, or one kind)")
@@ -237,7 +242,8 @@ struct LeaseOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Time for each answer, 1s to 5m; then another worker can take over. (default: 30s)",
+            "Time allowed for each response, 1s to 5m. After that, another worker can take over. "
+                + "(default: 30s)",
             valueName: "duration"
         ),
         transform: DurationText.positive

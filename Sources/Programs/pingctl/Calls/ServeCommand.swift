@@ -8,16 +8,17 @@ import TextForms
 struct ServeMethodCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "serve",
-        abstract: "Serves a method with a command: its input is the call, its output the reply.",
+        abstract: "Serves a method by running a command for each call.",
         discussion: """
-            pingctl runs the command once for each call, with the content of the call as standard \
-            input. Its standard output is the reply. If its exit code is not 0, the call fails, \
-            and the last line of its standard error says why. A command that runs longer than \
-            --lease is killed. Its environment has PINGCTL_CALL_METHOD, PINGCTL_CALL_FROM, \
-            PINGCTL_CALL_ID, PINGCTL_CALL_ATTEMPT and PINGCTL_CALL_DEADLINE.
+            pingctl runs the command once for each call, with the call's payload on standard \
+            input, and sends its standard output as the reply. If the command exits with a \
+            non-zero code, the call fails, and the last line of its standard error becomes the \
+            error message. A command that runs longer than --lease is killed. Its environment \
+            contains PINGCTL_CALL_METHOD, PINGCTL_CALL_FROM, PINGCTL_CALL_ID, PINGCTL_CALL_ATTEMPT \
+            and PINGCTL_CALL_DEADLINE.
 
-            Each call is one line of output. Ctrl-C or SIGTERM ends pingctl after the calls that \
-            it has taken, with exit code 0; a second one ends it at once.
+            pingctl prints one line for each call. On Ctrl-C or SIGTERM, it finishes the calls in \
+            progress and exits with 0. A second signal stops it immediately.
 
             EXAMPLES
               pingctl rpc serve upper -- tr a-z A-Z
@@ -28,7 +29,7 @@ struct ServeMethodCommand: NodeCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "The method to serve; several are separated by commas.",
+            "Method to serve, or several separated by commas.",
             valueName: "method"
         )
     )
@@ -57,15 +58,16 @@ struct ServeQueryCommand: NodeCommand {
         name: "serve",
         abstract: "Answers queries with a command, whose output is the answer.",
         discussion: """
-            pingctl runs the command once for each query, with the payload of the query as \
-            standard input. Its standard output is the answer, in a Serf cluster at most about 980 \
-            bytes. If its exit code is not 0, there is no answer; outside Serf clusters, the last \
-            line of its standard error says why. A command that runs longer than --lease is \
-            killed. Its environment has PINGCTL_QUERY_NAME, PINGCTL_QUERY_FROM, PINGCTL_QUERY_ID, \
-            PINGCTL_QUERY_ATTEMPT and PINGCTL_QUERY_DEADLINE.
+            pingctl runs the command once for each query, with the query's payload on standard \
+            input, and sends its standard output as the answer. In a Serf cluster, an answer is \
+            limited to about 980 bytes. If the command exits with a non-zero code, there is no \
+            answer; outside Serf clusters, the last line of its standard error is reported as the \
+            reason. A command that runs longer than --lease is killed. Its environment contains \
+            PINGCTL_QUERY_NAME, PINGCTL_QUERY_FROM, PINGCTL_QUERY_ID, PINGCTL_QUERY_ATTEMPT and \
+            PINGCTL_QUERY_DEADLINE.
 
-            Each query is one line of output. Ctrl-C or SIGTERM ends pingctl after the queries \
-            that it has taken, with exit code 0; a second one ends it at once.
+            pingctl prints one line for each query. On Ctrl-C or SIGTERM, it finishes the queries \
+            in progress and exits with 0. A second signal stops it immediately.
 
             EXAMPLES
               pingctl query serve load -- cat /proc/loadavg
@@ -75,7 +77,7 @@ struct ServeQueryCommand: NodeCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "The query to answer; several are separated by commas.",
+            "Query to answer, or several separated by commas.",
             valueName: "name"
         )
     )
@@ -111,13 +113,13 @@ struct ServeOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "How many to serve at the same time, 1 to 14.",
+            "Number of commands to run concurrently, 1 to 14.",
             valueName: "number"
         )
     )
     var parallel = 4
 
-    @Option(help: ArgumentHelp("Stop after this many.", valueName: "number"))
+    @Option(help: ArgumentHelp("Exit after serving this many.", valueName: "number"))
     var count: Int?
 
     @OptionGroup(title: "Leases")

@@ -8,9 +8,10 @@ import TextForms
 struct CertificatesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         name: "certificates",
-        abstract: "Shows the certificate of each public site, and why one is missing.",
+        abstract: "Shows each public site's certificate, or why it has none.",
         discussion: """
-            Ask a gateway: a node knows the hosts that it publishes itself.
+            Run this against a gateway, because a node knows only the hosts that it publishes \
+            itself.
 
             EXAMPLES
               pingctl certificates
@@ -26,14 +27,15 @@ struct CertificatesCommand: ParsableCommand {
 struct ListCertificatesCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "list",
-        abstract: "Shows the certificate of each public site, and why one is missing.",
+        abstract: "Shows each public site's certificate, or why it has none.",
         discussion: """
-            SOURCE is file for pingd --public-cert, and acme for --public-acme. RENEWAL is the \
-            next order, also after a failure. GATEWAYS are the live ones that have this certificate.
+            SOURCE is file for pingd --public-cert, and acme for --public-acme. RENEWAL is when \
+            the next order is due, including a retry after a failure. GATEWAYS lists the live \
+            gateways that have this certificate.
 
-            Errors follow the table, with the next step, and so does the result of a trial at \
-            another CA. The exit code is 1 if a host has no valid certificate, or its \
-            renewal fails.
+            Errors and their remedies are printed below the table, as is the result of a trial \
+            with another CA. The exit code is 1 if a host has no valid certificate, or if its \
+            renewal is failing.
 
             EXAMPLES
               pingctl certificates list
@@ -95,8 +97,8 @@ struct ListCertificatesCommand: NodeCommand {
             if let issuer = row.trialIssuer {
                 paragraphs.addEmptyLine()
                 paragraphs.add(
-                    "\(row.host): \(issuer) has issued a certificate. Visitors keep the one above, "
-                        + "which is better."
+                    "\(row.host): \(issuer) has issued a certificate. Clients still get the one "
+                        + "above, which is better."
                 )
             } else if row.untrusted == true {
                 paragraphs.addEmptyLine()
@@ -119,12 +121,12 @@ struct RenewCertificateCommand: NodeCommand {
         name: "renew",
         abstract: "Orders a certificate now, with a new key, for all gateways.",
         discussion: """
-            Ask a gateway that publishes the host. It orders whatever pause there is, and says \
-            which of the CA's limits that uses. The old certificate serves until the new \
-            one is there. It is not revoked.
+            Run this against a gateway that publishes the host. The gateway places the order even \
+            during a back-off, and reports which of the CA's rate limits it counts against. The \
+            old certificate stays in use until the new one is issued, and is not revoked.
 
-            The command waits two minutes for the result. The exit code is 1 if the order has \
-            failed, and 2 if it is still under way. In both cases the gateways keep trying.
+            The command waits up to two minutes for the result. The exit code is 1 if the order \
+            failed, and 2 if it is still in progress. In both cases, the gateways keep trying.
 
             EXAMPLES
               pingctl certificates renew example.com
@@ -158,7 +160,7 @@ struct RenewCertificateCommand: NodeCommand {
         }
         if noWait { return .done }
         guard let row = try result(of: answer.body, at: node) else {
-            console.complain("the order is still under way; see pingctl certificates")
+            console.complain("the order is still in progress; see pingctl certificates")
             return .partly
         }
         if session.format == .table {

@@ -9,10 +9,10 @@ import Terminal
 struct TLSCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         name: "tls",
-        abstract: "Makes TLS certificates for nodes and clients.",
+        abstract: "Creates TLS certificates for nodes and clients.",
         discussion: """
-            For clusters that have no certificate authority (CA) yet. pingctl does not contact a \
-            node.
+            Use this if your cluster has no certificate authority (CA) yet. pingctl does not \
+            contact a node.
 
             EXAMPLES
               pingctl tls init web1 web2
@@ -25,14 +25,14 @@ struct TLSCommand: ParsableCommand {
 struct InitCertificatesCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "init",
-        abstract: "Makes a CA, and certificates for nodes and clients.",
+        abstract: "Creates a CA, and certificates for nodes and clients.",
         discussion: """
-            For each node, write all names and addresses that clients use for it, separated by \
-            commas. Each node and client gets one file with its certificate and its key. If the \
-            folder already has a CA, pingctl uses it, so you can add nodes later.
+            For each node, list all hostnames and addresses that clients use to reach it, \
+            separated by commas. Each node and client gets one file with its certificate and key. \
+            If the folder already contains a CA, pingctl reuses it, so you can add nodes later.
 
-            Copy ca.pem to every node and client. Keep ca.key secret, and not on the nodes: it can \
-            make certificates that all of them trust.
+            Copy ca.pem to every node and client. Keep ca.key secret and off the nodes, because it \
+            can issue certificates that all of them trust.
 
             EXAMPLES
               pingctl tls init web3,web3.example,10.0.0.3
@@ -44,7 +44,7 @@ struct InitCertificatesCommand: ClientCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "Names and addresses of a node, separated by commas.",
+            "Hostnames and addresses of a node, separated by commas.",
             valueName: "node"
         )
     )
@@ -52,20 +52,20 @@ struct InitCertificatesCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Name of a client; repeatable. To limit what it may do, add permissions after a "
-                + "space: read,send,operate. (default: admin, with a new CA)",
+            "Name of a client; repeatable. To restrict the client, add its permissions after a "
+                + "space: read,send,operate. (default: admin, when creating a CA)",
             valueName: "name"
         )
     )
     var client: [String] = []
 
     @Option(
-        help: ArgumentHelp("Folder for the files.", valueName: "folder"),
+        help: ArgumentHelp("Folder to write the files to.", valueName: "folder"),
         completion: .directory
     )
     var folder = "tls"
 
-    @Option(help: ArgumentHelp("Days that the certificates are valid.", valueName: "number"))
+    @Option(help: ArgumentHelp("Validity of the certificates, in days.", valueName: "number"))
     var days = 365
 
     @Flag(help: "Replace certificates that already exist.")

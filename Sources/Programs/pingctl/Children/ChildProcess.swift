@@ -30,8 +30,8 @@ final class ChildProcess {
 
         func sentence(about name: String) -> String {
             switch self {
-            case .exited(let code): "\(name) ended with exit code \(code)"
-            case .signalled(let signal): "\(name) was ended by signal \(signal)"
+            case .exited(let code): "\(name) exited with code \(code)"
+            case .signalled(let signal): "\(name) was killed by signal \(signal)"
             }
         }
     }

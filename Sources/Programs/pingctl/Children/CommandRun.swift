@@ -84,15 +84,15 @@ struct CommandRun {
     var badEnding: String? {
         guard let ending = child.ending, ending != .exited(0) || isLate else { return nil }
         if child.isOverflowing, let outputLimitBytes {
-            return "\(name) answers with more than \(outputLimitBytes >> 20) MiB"
+            return "\(name) wrote more than \(outputLimitBytes >> 20) MiB"
         }
-        if isLate, let timeLimit { return "\(name) has not answered within \(timeLimit.text)" }
+        if isLate, let timeLimit { return "\(name) did not finish within \(timeLimit.text)" }
         return ending.sentence(about: name)
     }
 
     /// Why a command did not start.
     static func sentence(of error: ChildProcess.SpawnError, _ name: String) -> String {
-        "\(name) does not start: \(SystemText.of(error.errno))"
+        "\(name) failed to start: \(SystemText.of(error.errno))"
     }
 
     /// Lets signals and lost readers of `console` end waits in the pool, as `Signals` tells.

@@ -10,17 +10,21 @@ import TextForms
 /// Options that say which node to ask, with which credentials, and how long to wait.
 struct ConnectionOptions: ParsableArguments {
     static let certificateHelp = ArgumentHelp(
-        "File with your certificate, for nodes that require one. It can also contain the key.",
+        "File with your client certificate, for nodes that require one. It can also contain the "
+            + "key.",
         valueName: "file"
     )
-    static let keyHelp = ArgumentHelp("File with the key of your certificate.", valueName: "file")
+    static let keyHelp = ArgumentHelp(
+        "File with the private key of your client certificate.",
+        valueName: "file"
+    )
 
     @Option(
         help: ArgumentHelp(
-            "Address of the node's HTTP API: http://HOST:PORT, https://HOST:PORT or unix:PATH. "
-                + "Repeatable: status, members, self, health, ping, events and messages ask every "
-                + "node, other commands the first that responds. Environment: PINGCTL_URL. "
-                + "(default: http://127.0.0.1:8946)",
+            "Address of the node's HTTP API: http://HOST:PORT, https://HOST:PORT or unix:PATH. If "
+                + "you repeat it, status, members, self, health, ping, events and messages query "
+                + "every node; other commands use the first that responds. Environment: "
+                + "PINGCTL_URL. (default: http://127.0.0.1:8946)",
             valueName: "url"
         )
     )
@@ -28,7 +32,7 @@ struct ConnectionOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Name of a saved node, see pingctl context list. Environment: PINGCTL_CONTEXT.",
+            "Name of a saved node; see pingctl context list. Environment: PINGCTL_CONTEXT.",
             valueName: "name"
         ),
         completion: ContextNames.completion
@@ -37,8 +41,8 @@ struct ConnectionOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Name of another member to ask, through the node. For status, members, history, self, "
-                + "metrics, owner, reachability, rtt and certificates.",
+            "Name of another member to query through the node. Works with status, members, "
+                + "history, self, metrics, owner, reachability, rtt and certificates.",
             valueName: "name"
         ),
         completion: MemberNames.completion
@@ -47,7 +51,7 @@ struct ConnectionOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "File with the token of the API. Environment: PINGCTL_TOKEN, the token itself.",
+            "File with the API token. Environment: PINGCTL_TOKEN, which holds the token itself.",
             valueName: "file"
         ),
         completion: .file()
@@ -85,14 +89,14 @@ struct ConnectionOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "HTTP or SOCKS proxy, as curl's --proxy; not used for unix:PATH. Environment, for "
+            "HTTP or SOCKS proxy, like curl's --proxy; not used for unix:PATH. Environment, for "
                 + "nodes on other machines: http_proxy, HTTPS_PROXY, ALL_PROXY, NO_PROXY.",
             valueName: "url"
         )
     )
     var proxy: String?
 
-    @Flag(help: "Read user and password from ~/.netrc, for a proxy in front of the node.")
+    @Flag(help: "Read a username and password from ~/.netrc, for a proxy in front of the node.")
     var netrc = false
 
     func validate() throws {

@@ -28,7 +28,7 @@ final class Transfer {
     init(_ request: TransferRequest) throws(PingctlError) {
         server = request.server
         guard let handle = curl_easy_init() else {
-            throw .transfer(.other("libcurl does not start"), server)
+            throw .transfer(.other("libcurl failed to initialise"), server)
         }
         self.handle = handle
         fields = Self.fieldList(request)

@@ -29,7 +29,7 @@ final class TransferPool {
     /// Errors of libcurl itself name `server`.
     init(for server: NodeURL) throws(PingctlError) {
         guard let multi = curl_multi_init() else {
-            throw .transfer(.other("libcurl does not start"), server)
+            throw .transfer(.other("libcurl failed to initialise"), server)
         }
         self.multi = multi
         self.server = server

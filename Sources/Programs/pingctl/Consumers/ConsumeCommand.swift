@@ -7,46 +7,50 @@ import GatewayAPI
 struct ConsumeCommand: TableCommand {
     static let configuration = CommandConfiguration(
         name: "consume",
-        abstract: "Takes the jobs of a queue, or the messages of the inbox, and acknowledges them.",
+        abstract: "Processes jobs from a queue or messages from the inbox, and acknowledges them.",
         discussion: """
-            With a command after --, pingctl runs it once for each job or message, with the \
-            payload as standard input. Exit code 0 acknowledges it.
+            If you give a command after --, pingctl runs it once for each job or message, with the \
+            payload on standard input. Exit code 0 acknowledges the job or message.
 
-            Without a command, each is acknowledged when it has been shown. In a pipe, that is \
-            when the program behind it has read the line; a slow one gets few lines at a time \
-            (not with -o json). Lines in that program's read buffer are lost if it dies; give it \
-            as a command if none may be lost.
+            Without a command, pingctl prints each one and then acknowledges it. In a pipe, it \
+            waits until the next process has read the line, and gives a slow process only a few \
+            lines at a time (except with -o json). Lines in that process's read buffer are lost if \
+            it crashes, so run it as the command if you cannot afford to lose any.
 
             JOBS
-            With --queue, pingctl is a worker: each job goes to one of the queue's workers, at \
-            any node. With several queues, it takes from a later one only while the earlier ones \
-            have no job for it. pingctl extends the lease while the command runs, so --lease only \
-            says how soon the job of a dead worker runs again. A worker waits for its node without \
-            a limit, unless it has --reconnect or --drain.
+            With --queue, pingctl is a worker. Each job goes to one of the queue's workers, on any \
+            node. Several queues are served in priority order: pingctl takes from a later one only \
+            when the earlier ones have no job for it. It extends the lease while the command runs, \
+            so --lease only sets how soon a crashed worker's job runs again. A worker waits for \
+            its node indefinitely, unless you pass --reconnect or --drain. With --drain, it fails \
+            immediately if the node is down at the start, and waits a minute if it goes down later.
 
-            A job that fails keeps the exit code and the end of standard error, see pingctl \
-            queues show. It is tried again after a growing pause, see pingctl send --help, unless \
-            --no-retry-exit names the exit code.
+            When a job fails, the exit code and the end of standard error are stored with it; see \
+            pingctl queues show. The job is retried with exponential back-off (see pingctl send \
+            --help), unless --no-retry-exit lists the exit code.
 
-            The environment has PINGCTL_QUEUE, PINGCTL_JOB_ID, PINGCTL_JOB_ATTEMPT, \
+            The command's environment contains PINGCTL_QUEUE, PINGCTL_JOB_ID, PINGCTL_JOB_ATTEMPT, \
             PINGCTL_JOB_ATTEMPTS, PINGCTL_JOB_ADDED_AT and PINGCTL_JOB_ATTRIBUTES (as JSON). An \
-            attribute such as trace-id is also in PINGCTL_JOB_ATTRIBUTE_TRACE_ID.
+            attribute such as trace-id is also available as PINGCTL_JOB_ATTRIBUTE_TRACE_ID.
 
             MESSAGES
-            With a name, pingctl reads the inbox of one node, which needs pingd --data-dir and \
-            remembers how far each consumer has come. Every consumer gets every message; \
-            processes with the same name share them. For work that any host may do, use --queue. \
-            A message that is not acknowledged within --lease is delivered again, and its \
-            command is killed. After five attempts it becomes a dead letter, see pingctl \
-            consumers dead. The environment has PINGCTL_CONSUMER, PINGCTL_MESSAGE_SEQ, \
-            PINGCTL_MESSAGE_FROM (if the sender is known), PINGCTL_MESSAGE_TOPIC (if it has one), \
-            PINGCTL_MESSAGE_VIA, PINGCTL_MESSAGE_ATTEMPT and PINGCTL_MESSAGE_RECEIVED_AT.
+            With a consumer name, pingctl reads the inbox of one node. The node stores each \
+            consumer's position, so it needs pingd --data-dir. Every consumer receives every \
+            message, and processes that use the same name share them. For work that any host can \
+            do, use --queue instead.
+
+            If a message is not acknowledged within --lease, its command is killed and it is \
+            delivered again. After five attempts it becomes a dead letter; see pingctl consumers \
+            dead. The command's environment contains PINGCTL_CONSUMER, PINGCTL_MESSAGE_SEQ, \
+            PINGCTL_MESSAGE_FROM (if the sender is known), PINGCTL_MESSAGE_TOPIC (if there is \
+            one), PINGCTL_MESSAGE_VIA, PINGCTL_MESSAGE_ATTEMPT and PINGCTL_MESSAGE_RECEIVED_AT.
 
             STOPPING
-            Ctrl-C or SIGTERM ends pingctl after the running commands; a second one ends them \
-            too. The exit code is 2 if the command failed for some, and 1 if it failed for all. \
-            With --queue, that holds only with --drain or --count. A drain that leaves jobs in a \
-            paused queue exits with 2.
+            On Ctrl-C or SIGTERM, pingctl waits for the running commands and exits. A second \
+            signal kills the commands, and releases their jobs without counting the attempt. The \
+            exit code is 2 if some commands failed, and 1 if all did. With --queue, that applies \
+            only with --drain or --count. --drain also exits with 2 if it leaves jobs in a paused \
+            queue, or if a member that might hold jobs is unavailable.
 
             EXAMPLES
               pingctl consume --queue orders -- ./ship
@@ -63,7 +67,7 @@ struct ConsumeCommand: TableCommand {
     )
 
     @Argument(
-        help: ArgumentHelp("Name of the consumer; not with --queue.", valueName: "name"),
+        help: ArgumentHelp("Name of the consumer. Omit it with --queue.", valueName: "name"),
         completion: ConsumerNames.completion
     )
     var name: String?
@@ -80,17 +84,17 @@ struct ConsumeCommand: TableCommand {
     )
     var command: [String] = []
 
-    @Option(help: ArgumentHelp("Stop after this many jobs or messages.", valueName: "number"))
+    @Option(help: ArgumentHelp("Exit after this many jobs or messages.", valueName: "number"))
     var count: Int?
 
-    @Flag(help: "Stop when no more job or message waits.")
+    @Flag(help: "Exit when no more jobs or messages are waiting.")
     var drain = false
 
     @Flag(
         help: ArgumentHelp(
-            "Run the command once for each dead letter of the consumer instead, and delete those "
-                + "that succeed; with --topic, only for those topics. Needs the permission "
-                + "operate. Two such runs at once would process a letter twice."
+            "Process the consumer's dead letters instead: run the command once for each, and "
+                + "delete those that succeed. --topic limits this to those topics. Requires the "
+                + "operate permission. Two concurrent runs would process a dead letter twice."
         )
     )
     var dead: Bool = false
@@ -117,7 +121,7 @@ struct ConsumeCommand: TableCommand {
         guard let name else { return try validateWorker() }
         guard worker.queue.isEmpty else {
             throw ValidationError(
-                "use either a consumer's name or --queue; a command must stand after --"
+                "use either a consumer's name or --queue; a command must come after --"
             )
         }
         try consumer.check(name)
@@ -131,7 +135,9 @@ struct ConsumeCommand: TableCommand {
             throw ValidationError("give the name of a consumer, or --queue NAME")
         }
         guard !dead else {
-            throw ValidationError("--dead does not fit --queue; use pingctl queues retry \(queue)")
+            throw ValidationError(
+                "--dead cannot be used with --queue; use pingctl queues retry \(queue)"
+            )
         }
         let options: KeyValuePairs<String, Bool> = [
             "--topic": !consumer.topic.isEmpty, "--start": consumer.start != .oldest,
@@ -139,7 +145,8 @@ struct ConsumeCommand: TableCommand {
         ]
         if let option = options.first(where: \.value) {
             throw ValidationError(
-                "\(option.key) does not fit --queue, because a worker takes any job; leave it out"
+                "\(option.key) cannot be used with --queue, because a worker takes any job; leave "
+                    + "it out"
             )
         }
         guard QueueOption.lease.range ~= consumer.leaseOrDefault else {
@@ -225,10 +232,9 @@ struct ConsumerOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Time to process a message, 1s to 1h; then it is delivered again. For a job of "
-                + "consume --queue: the time until a dead worker loses it, "
-                + "\(QueueOption.lease.limits). "
-                + "(default: 30s, or the queue's)",
+            "Time allowed to process a message before it is redelivered, 1s to 1h. With consume "
+                + "--queue, the time until a crashed worker's job is released, "
+                + "\(QueueOption.lease.limits). (default: 30s, or the queue's)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -237,8 +243,8 @@ struct ConsumerOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Where a new consumer begins: with the oldest message in the inbox, or with the next "
-                + "new one.",
+            "Where a new consumer starts: at the oldest message in the inbox, or at the next one "
+                + "to arrive.",
             valueName: "oldest|next"
         )
     )
@@ -249,7 +255,7 @@ struct ConsumerOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "A new consumer takes only this topic; repeatable. (default: all messages)",
+            "Subscribe a new consumer to this topic only; repeatable. (default: all messages)",
             valueName: "name"
         )
     )

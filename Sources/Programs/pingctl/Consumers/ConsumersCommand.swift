@@ -8,12 +8,13 @@ import TextForms
 struct ConsumersCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         name: "consumers",
-        abstract: "Shows the consumers of the inbox, and the messages that they did not process.",
+        abstract: "Shows and manages the inbox's consumers and their dead letters.",
         discussion: """
-            pingctl consume takes and acknowledges messages by itself. consumers next and \
-            consumers ack do it step by step, for scripts. The node needs pingd --data-dir.
+            pingctl consume fetches and acknowledges messages automatically. Scripts can do the \
+            same in separate steps with consumers next and consumers ack. The node needs pingd \
+            --data-dir.
 
-            A consumer reads the inbox of one node. For jobs that a worker on any host may do, \
+            A consumer reads the inbox of one node. For jobs that a worker on any host can run, \
             see pingctl queues.
 
             EXAMPLES
@@ -37,11 +38,11 @@ struct ConsumersCommand: ParsableCommand {
 struct ListConsumersCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "list",
-        abstract: "Shows the consumers of the inbox, and how far they have come.",
+        abstract: "Shows the inbox's consumers and their progress.",
         discussion: """
-            LEASED counts the messages that a consumer has taken and not acknowledged. BEHIND \
-            counts the messages that it has not taken yet, and NEXT is the first of them. LOST \
-            counts the messages that a full inbox has deleted before the consumer acknowledged them.
+            LEASED counts the messages that a consumer has fetched but not acknowledged. BEHIND \
+            counts those that it has not fetched yet, and NEXT is the first of them. LOST counts \
+            the messages that were deleted from a full inbox before the consumer acknowledged them.
 
             EXAMPLES
               pingctl consumers list
@@ -83,14 +84,14 @@ struct ListConsumersCommand: NodeCommand {
 struct ForgetConsumerCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "forget",
-        abstract: "Removes a consumer, its place in the inbox and its leases.",
+        abstract: "Removes a consumer, with its position and its leases.",
         discussion: """
-            The inbox no longer keeps messages for it. Durable messages that no reader has fetched \
-            go on waiting for one, unless the inbox is more than four fifths full and no other \
+            The inbox stops keeping messages for the consumer. Durable messages that no reader has \
+            fetched keep waiting for one, unless the inbox is more than 80% full and no other \
             consumer wants them. Dead letters are kept.
 
-            A later consumer with this name starts with the oldest stored message. A worker that \
-            still runs makes the consumer anew, and goes on where it was; so stop the worker first.
+            A new consumer with the same name starts at the oldest stored message. Stop the worker \
+            first: a running worker recreates the consumer and continues from its position.
 
             \(ConsequenceOptions.help)
 
@@ -132,8 +133,8 @@ struct ForgetConsumerCommand: ClientCommand {
         let discarded = quantity(body.discarded)
         if body.inUse {
             said.warn(
-                "a worker still reads as \(body.name): it will make the consumer anew, and go on "
-                    + "where it was"
+                "a worker still reads as \(body.name): it will recreate the consumer, and continue "
+                    + "from its position"
             )
             if body.leased > 0 {
                 said.warn(
@@ -148,7 +149,7 @@ struct ForgetConsumerCommand: ClientCommand {
             return
         }
         if body.discarded > 0 {
-            said.warn("this gives up \(discarded) that \(body.name) has not acknowledged")
+            said.warn("this abandons \(discarded) that \(body.name) has not acknowledged")
         }
         if body.kept > 0 {
             said.note("the inbox keeps \(quantity(body.kept, "unread message"))")

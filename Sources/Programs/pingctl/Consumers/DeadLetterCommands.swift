@@ -7,10 +7,11 @@ import GatewayAPI
 struct DeadLettersCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "dead",
-        abstract: "Shows dead letters: messages that a consumer took and never acknowledged.",
+        abstract: "Shows dead letters: messages that a consumer repeatedly failed to acknowledge.",
         discussion: """
             A message becomes a dead letter after five attempts (pingd --delivery-attempts). It is \
-            kept until pingctl consumers retry gives it back, or consumers discard deletes it.
+            kept until you redeliver it with pingctl consumers retry, or delete it with consumers \
+            discard.
 
             EXAMPLES
               pingctl consumers dead
@@ -137,12 +138,12 @@ struct LetterRange: ParsableArguments {
 struct RetryCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "retry",
-        abstract: "Gives a consumer its dead letters back, with all attempts.",
+        abstract: "Redelivers a consumer's dead letters, and resets their attempts.",
         discussion: """
-            They count as LEASED until a worker has done them; no other consumer gets them. A \
-            letter stays if it is damaged, if the inbox has no room, or if the consumer was \
-            deleted or has other topics now. The exit code is 2 if some stay, and 1 if none was \
-            given back.
+            The messages count as LEASED until a worker has processed them, and no other consumer \
+            receives them. A dead letter is not retried if it is damaged, the inbox is full, or \
+            the consumer has been deleted or has changed its topics. The exit code is 2 if only \
+            some were retried, and 1 if none was.
 
             EXAMPLES
               pingctl consumers retry mailer
@@ -188,7 +189,7 @@ struct RetryCommand: ClientCommand {
 struct DiscardCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "discard",
-        abstract: "Deletes dead letters, by their numbers or all of one consumer.",
+        abstract: "Deletes dead letters, either by number or by consumer.",
         discussion: """
             With --consumer, \(ConsequenceOptions.help)
 
@@ -201,7 +202,7 @@ struct DiscardCommand: ClientCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "Numbers of dead letters, as consumers dead shows them.",
+            "Numbers of dead letters, as shown by consumers dead.",
             valueName: "number"
         )
     )

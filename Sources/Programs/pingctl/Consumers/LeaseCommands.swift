@@ -7,10 +7,10 @@ import GatewayAPI
 struct NextMessagesCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "next",
-        abstract: "Takes messages for a consumer, and shows them.",
+        abstract: "Fetches messages for a consumer, and shows them.",
         discussion: """
-            Acknowledge the messages with pingctl consumers ack before --lease ends; otherwise \
-            they are delivered again. If there is no message within --wait, the exit code is 1.
+            Acknowledge the messages with pingctl consumers ack before --lease expires, or they \
+            are delivered again. If no message arrives within --wait, the exit code is 1.
 
             EXAMPLES
               pingctl consumers next mailer
@@ -27,12 +27,12 @@ struct NextMessagesCommand: NodeCommand {
     @OptionGroup(title: "Taking messages")
     var consumer: ConsumerOptions
 
-    @Option(help: ArgumentHelp("Take at most this many messages, 1 to 1000.", valueName: "number"))
+    @Option(help: ArgumentHelp("Fetch at most this many messages, 1 to 1000.", valueName: "number"))
     var limit = 100
 
     @Option(
         help: ArgumentHelp(
-            "How long to wait for a message, at most 5m. (default: not at all)",
+            "How long to wait for a message, at most 5m. (default: do not wait)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -76,9 +76,9 @@ struct NextMessagesCommand: NodeCommand {
 struct AcknowledgeCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "ack",
-        abstract: "Acknowledges messages, so that the consumer does not get them again.",
+        abstract: "Acknowledges messages, so that they are not redelivered to the consumer.",
         discussion: """
-            The exit code is 2 if the consumer did not have some of the messages, and 1 if it had \
+            The exit code is 2 if the consumer held only some of the messages, and 1 if it held \
             none.
 
             EXAMPLES

@@ -9,7 +9,7 @@ import JSONText
 struct ContextCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         name: "context",
-        abstract: "Saves nodes under a name, with URL, token file and certificates.",
+        abstract: "Saves a node's URL, token file and certificates under a name.",
         discussion: """
             pingctl uses the current context if neither --url nor PINGCTL_URL is set. Contexts are \
             saved in $XDG_CONFIG_HOME/pingctl/config.yaml (~/.config/pingctl), which only you can \
@@ -33,7 +33,7 @@ struct ContextCommand: ParsableCommand {
 struct AddContextCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "add",
-        abstract: "Saves a node under a name, or changes it.",
+        abstract: "Saves a node as a context, or updates the context.",
         discussion: """
             The first context becomes the current one. pingctl does not contact the node.
 
@@ -55,7 +55,7 @@ struct AddContextCommand: ClientCommand {
     var url: String
 
     @Option(
-        help: ArgumentHelp("File with the token of the API.", valueName: "file"),
+        help: ArgumentHelp("File with the API token.", valueName: "file"),
         completion: .file()
     )
     var tokenFile: String?
@@ -72,7 +72,7 @@ struct AddContextCommand: ClientCommand {
     @Option(help: ConnectionOptions.keyHelp, completion: .file())
     var clientKey: String?
 
-    @Flag(help: "Read user and password from ~/.netrc.")
+    @Flag(help: "Read a username and password from ~/.netrc.")
     var netrc = false
 
     func validate() throws {
@@ -119,7 +119,7 @@ struct AddContextCommand: ClientCommand {
 struct ListContextsCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "list",
-        abstract: "Shows the contexts; the current one has a star.",
+        abstract: "Lists the contexts, and marks the current one with an asterisk.",
         discussion: """
             EXAMPLES
               pingctl context list
@@ -144,7 +144,7 @@ struct ListContextsCommand: ClientCommand {
 struct RemoveContextCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "remove",
-        abstract: "Removes a context, but not the files that it names.",
+        abstract: "Removes a context, but not the files that it refers to.",
         discussion: """
             EXAMPLES
               pingctl context remove prod
@@ -152,7 +152,7 @@ struct RemoveContextCommand: ClientCommand {
     )
 
     @Argument(
-        help: ArgumentHelp("Name of the context, see pingctl context list.", valueName: "name"),
+        help: ArgumentHelp("Name of the context; see pingctl context list.", valueName: "name"),
         completion: ContextNames.completion
     )
     var name: String
@@ -213,7 +213,7 @@ struct UseContextCommand: ClientCommand {
     )
 
     @Argument(
-        help: ArgumentHelp("Name of the context, see pingctl context list.", valueName: "name"),
+        help: ArgumentHelp("Name of the context; see pingctl context list.", valueName: "name"),
         completion: ContextNames.completion
     )
     var name: String

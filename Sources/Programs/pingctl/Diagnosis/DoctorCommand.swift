@@ -7,15 +7,16 @@ import GatewayAPI
 struct DoctorCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "doctor",
-        abstract: "Tests the links between the members, and explains what is wrong.",
+        abstract: "Tests the links between members, and diagnoses problems.",
         discussion: """
-            The members try each other with small and large packets, over UDP and TCP: all pairs \
-            of up to 64 members, and a sample of more. The doctor also compares their views and \
-            their clocks. It names the fewest causes that explain what fails; \
-            docs/reference/findings.md has each code.
+            The members probe each other with small and large packets, over UDP and TCP. With up \
+            to 64 members, every pair is tested; in a larger cluster, a sample is. The doctor also \
+            compares the members' views and clocks. It reports the smallest set of causes that \
+            explains the failures; docs/reference/findings.md describes each code.
 
-            The exit code is 0 if no problems were found, 1 if something is wrong, and 2 while \
-            something recovers or is not known, as when a member does not answer within --timeout.
+            The exit code is 0 if no problems were found, and 1 if something is wrong. It is 2 if \
+            something is recovering or unknown, for example when a member does not respond within \
+            --timeout.
 
             EXAMPLES
               pingctl doctor
@@ -24,7 +25,7 @@ struct DoctorCommand: NodeCommand {
             """
     )
 
-    @Flag(help: "Also shows the result of each link, as a matrix.")
+    @Flag(help: "Also show the result for each link, as a matrix.")
     var links = false
 
     @Flag(help: "The same as -o json.")

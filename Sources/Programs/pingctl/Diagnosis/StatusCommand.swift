@@ -9,12 +9,17 @@ import TextForms
 struct StatusCommand: TableCommand {
     static let configuration = CommandConfiguration(
         name: "status",
-        abstract: "Shows the cluster's problems, how to solve each, and each site's figures.",
+        abstract: "Shows the cluster's problems, their remedies, and each site's traffic.",
         discussion: """
-            The exit code is 0 if no problems were found, 1 if something is wrong, and 2 while \
-            something recovers or is not known. Each site has the figures of its last minute. Only \
-            what is certain is a problem, such as 5xx; a 404 may be meant, so read the figures. \
-            Any node answers for the whole cluster; pingctl doctor also tests the links.
+            Any node reports on the whole cluster. To test the links between members too, use \
+            pingctl doctor.
+
+            Each site's statistics cover the last minute. Only definite failures, such as 5xx \
+            responses, count as problems. A 404 may be intentional, so check the statistics for \
+            those.
+
+            The exit code is 0 if no problems were found, 1 if something is wrong, and 2 if \
+            something is recovering or unknown.
 
             EXAMPLES
               pingctl status
@@ -25,7 +30,7 @@ struct StatusCommand: TableCommand {
             """
     )
 
-    @Flag(help: "Shows only what the node finds itself, without the findings of other members.")
+    @Flag(help: "Show only the node's own findings, without those of other members.")
     var local: Bool = false
 
     @OptionGroup(title: "Output")

@@ -10,7 +10,8 @@ import Glibc
 struct HandlerOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Remember the last event under this name. (default: the command and its filters)",
+            "Save the position of the last event under this name. (default: derived from the "
+                + "command and its filters)",
             valueName: "name"
         )
     )
@@ -18,8 +19,8 @@ struct HandlerOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Remember the last event in this file. (default: one below $XDG_STATE_HOME/pingctl, "
-                + "or ~/.local/state/pingctl)",
+            "Save the position of the last event in this file. (default: a file in "
+                + "$XDG_STATE_HOME/pingctl or ~/.local/state/pingctl)",
             valueName: "file"
         ),
         completion: .file()
@@ -28,7 +29,7 @@ struct HandlerOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "How often to run a command that fails, for one event. (default: 5)",
+            "Maximum attempts for each event if the command fails. (default: 5)",
             valueName: "number"
         )
     )
@@ -36,7 +37,7 @@ struct HandlerOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Kill a command that runs longer, and count it as failed. (default: 5m)",
+            "Kill a command that runs longer than this, and count it as failed. (default: 5m)",
             valueName: "duration"
         ),
         transform: DurationText.positive

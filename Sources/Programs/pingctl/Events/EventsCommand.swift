@@ -9,34 +9,38 @@ import JSONText
 struct EventsCommand: TableCommand {
     static let configuration = CommandConfiguration(
         name: "events",
-        abstract: "Shows events of the cluster as they happen, until you press Ctrl-C.",
+        abstract: "Streams the cluster's events until you press Ctrl-C.",
         discussion: """
-            On a terminal, the newest ten events come first. Types are member-join, member-update, \
-            member-suspect, member-alive, member-dead, member-leave, message, ping, pong, \
-            service-update, and user-event, which pingctl event sends. After a broken connection \
-            pingctl goes on where it stopped. If events are missing, a note on standard error says \
-            which; in JSON it is an event of type gap. With -o json and ndjson each event is one \
-            line, with the data as sent. If there are several nodes, each line names its node.
+            On a terminal, the ten most recent events are shown first. The types are member-join, \
+            member-update, member-suspect, member-alive, member-dead, member-leave, message, ping, \
+            pong, service-update, and user-event, which pingctl event sends. With -o json or \
+            ndjson, each event is one line, with its data as sent. If you follow several nodes, \
+            each line shows its node.
 
-            A command after -- is run for each event, one at a time, in order. Its standard input \
-            is the event as JSON. Its environment has PINGCTL_EVENT_ID, PINGCTL_EVENT_TYPE, \
-            PINGCTL_EVENT_AT and PINGCTL_EVENT_ATTEMPT; for events about a member also \
-            PINGCTL_EVENT_MEMBER, PINGCTL_EVENT_ADDRESS and PINGCTL_EVENT_STATE; for a user-event \
-            PINGCTL_EVENT_NAME; for a service-update that too, the member, and the health as the \
-            state. If a member is suspect or dead, PINGCTL_EVENT_SUMMARY explains why, and \
-            PINGCTL_EVENT_CAUSE is the code. The member of a message or user-event is its sender, \
-            if known; that of a receipt is the recipient.
+            If the connection is lost, pingctl reconnects and resumes where it left off. Missed \
+            events are reported on standard error, or in JSON as an event of type gap.
+
+            If you give a command after --, pingctl runs it for each event, one at a time and in \
+            order, with the event as JSON on standard input. Its environment contains \
+            PINGCTL_EVENT_ID, PINGCTL_EVENT_TYPE, PINGCTL_EVENT_AT and PINGCTL_EVENT_ATTEMPT. \
+            Events about a member add PINGCTL_EVENT_MEMBER, PINGCTL_EVENT_ADDRESS and \
+            PINGCTL_EVENT_STATE. A user-event adds PINGCTL_EVENT_NAME. A service-update sets the \
+            name, the member, and the instance's health as the state. If a member is suspect or \
+            dead, PINGCTL_EVENT_SUMMARY explains why, and PINGCTL_EVENT_CAUSE has the code. For a \
+            message or user-event, the member is the sender, if known; for a receipt, it is the \
+            recipient.
 
             Durable messages wait in the inbox until a reader has fetched them. pingctl counts as \
             that reader, unless it only prints to a terminal.
 
-            With a command, pingctl remembers the last event that it has processed, and goes on \
-            after it at the next start. If pingctl was killed while the command ran, the command \
-            may get that event again. A command that fails is run again after 1s, 2s, 4s and 8s; \
-            then pingctl skips the event and reports it on standard error.
+            With a command, pingctl remembers the last event that it processed, and resumes after \
+            it at the next start. If pingctl was killed while the command was running, the command \
+            may receive that event again. A failed command is retried after 1s, 2s, 4s and 8s. \
+            After that, pingctl skips the event and reports it on standard error.
 
-            Ctrl-C or SIGTERM ends pingctl when the command has ended; a second one ends it at \
-            once. The exit code is 2 if some events were skipped, and 1 if all were.
+            On Ctrl-C or SIGTERM, pingctl waits for the command to finish and exits. A second \
+            signal stops it immediately. The exit code is 2 if some events were skipped, and 1 if \
+            all were.
 
             EXAMPLES
               pingctl events
@@ -61,8 +65,8 @@ struct EventsCommand: TableCommand {
     @Option(
         name: .customLong("event"),
         help: ArgumentHelp(
-            "Only the user events of this name or prefix, like 'cache.*', and what --types "
-                + "adds; repeatable.",
+            "Only user events with this name or prefix, like 'cache.*', plus any types in --types; "
+                + "repeatable.",
             valueName: "name"
         )
     )
@@ -70,8 +74,8 @@ struct EventsCommand: TableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Begin after the event with this number (ID); 0 shows all that the node still has. "
-                + "(default: new events)",
+            "Start after the event with this number (ID); 0 shows all events that the node still "
+                + "has. (default: new events)",
             valueName: "id"
         )
     )

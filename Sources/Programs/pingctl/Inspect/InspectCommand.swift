@@ -12,17 +12,18 @@ import Synchronization
 struct InspectCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "inspect",
-        abstract: "Looks into any memberlist cluster without joining it.",
+        abstract: "Inspects any memberlist cluster without joining it.",
         discussion: """
-            Asks the given gossip addresses for their members and state, then the members in the \
-            answers, and explains what does not match. It needs no pingd node, and the cluster \
-            gets no new member. It reads memberlist, Serf, Consul, Nomad, Alertmanager, and \
-            Grafana's dskit (Loki, Mimir, Tempo).
+            pingctl fetches the member list and state from the given gossip addresses, then from \
+            the members that they list, and explains any inconsistencies. It needs no pingd node, \
+            and adds no member to the cluster. It supports memberlist, Serf, Consul, Nomad, \
+            Alertmanager, and Grafana's dskit (Loki, Mimir, Tempo).
 
-            A split shows only if an address of each part is given, so name all that you know. \
-            A member that the cluster has forgotten does not show; pingd --observe remembers it. \
-            The exit code is 0 if no problems were found, 1 if something is wrong, and 2 if \
-            that is not known. docs/operate/other-clusters.md explains the findings.
+            A split cluster is detected only if you give an address from each side, so list all \
+            that you know. A member that the cluster has forgotten is not shown; pingd --observe \
+            remembers such members. The exit code is 0 if no problems were found, 1 if something \
+            is wrong, and 2 if the result is unknown. docs/operate/other-clusters.md explains the \
+            findings.
 
             EXAMPLES
               pingctl inspect 10.0.0.5:7946
@@ -35,7 +36,7 @@ struct InspectCommand: ClientCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "Gossip addresses, as HOST or HOST:PORT. Every address of a name is asked.",
+            "Gossip addresses, as HOST or HOST:PORT. Every address of a hostname is queried.",
             valueName: "address"
         )
     )
@@ -43,8 +44,8 @@ struct InspectCommand: ClientCommand {
 
     @Flag(
         help: ArgumentHelp(
-            "Also show the contents of the state: instances of rings, silences with their "
-                + "comments, and Serf's events with their payloads."
+            "Also show the contents of the state: ring instances, silences with their comments, "
+                + "and Serf events with their payloads."
         )
     )
     var contents: Bool = false

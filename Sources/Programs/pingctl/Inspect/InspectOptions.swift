@@ -16,8 +16,9 @@ struct ClusterAccessOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "The program, which sets the transport and the default port. Without it, the "
-                + "transport is guessed at one member, which may log an error.",
+            "Software that the cluster runs, which determines the transport and the default port. "
+                + "Without this, pingctl detects the transport by trying one member, which may log "
+                + "an error.",
             valueName: "program"
         )
     )
@@ -25,8 +26,7 @@ struct ClusterAccessOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "The key of encrypted gossip. Other users of the machine can see flags, so prefer "
-                + "--keyring.",
+            "Gossip encryption key. Other users of the machine can see flags, so prefer --keyring.",
             valueName: "base64"
         )
     )
@@ -34,8 +34,8 @@ struct ClusterAccessOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "A file with a key in base64, or with a JSON array of keys as Serf, Consul and pingd "
-                + "keep it.",
+            "File with a base64 key, or with a JSON array of keys as stored by Serf, Consul and "
+                + "pingd.",
             valueName: "file"
         ),
         completion: .file()
@@ -45,12 +45,12 @@ struct ClusterAccessOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The label of the cluster.", valueName: "text"))
     var label: String?
 
-    @Flag(help: "Use TLS, as dskit and Alertmanager can. The next four options imply it.")
+    @Flag(help: "Use TLS, which dskit and Alertmanager support. The next four options imply it.")
     var tls: Bool = false
 
     @Option(
         help: ArgumentHelp(
-            "The CA of the members' certificates, in PEM. (default: the system's)",
+            "PEM file with the CA of the members' certificates. (default: the system's)",
             valueName: "file"
         ),
         completion: .file()
@@ -58,20 +58,26 @@ struct ClusterAccessOptions: ParsableArguments {
     var cacert: String?
 
     @Option(
-        help: ArgumentHelp("The certificate to show to members, in PEM.", valueName: "file"),
+        help: ArgumentHelp(
+            "PEM file with the client certificate to present to members.",
+            valueName: "file"
+        ),
         completion: .file()
     )
     var clientCert: String?
 
     @Option(
-        help: ArgumentHelp("Its key, unless that is in the same file.", valueName: "file"),
+        help: ArgumentHelp(
+            "File with that certificate's private key, if it is separate.",
+            valueName: "file"
+        ),
         completion: .file()
     )
     var clientKey: String?
 
     @Option(
         help: ArgumentHelp(
-            "The name in the members' certificates. (default: each member's IP address)",
+            "Name to expect in the members' certificates. (default: each member's IP address)",
             valueName: "name"
         )
     )
@@ -79,7 +85,7 @@ struct ClusterAccessOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Ask only addresses in these networks, such as 10.0.0.0/8; repeatable.",
+            "Query only addresses in these networks, such as 10.0.0.0/8; repeatable.",
             valueName: "cidr"
         )
     )
@@ -102,7 +108,7 @@ struct ClusterAccessOptions: ParsableArguments {
             )
         }
         if let tlsServerName, GivenAddress(tlsServerName, defaultPort: 1)?.host != tlsServerName {
-            throw ValidationError("--tls-server-name must be a host name or an IP address")
+            throw ValidationError("--tls-server-name must be a hostname or an IP address")
         }
         for text in networks where NetworkPrefix(cidr: text) == nil {
             throw ValidationError("\"\(text)\" is not a network; write it like 10.0.0.0/8")
@@ -165,8 +171,8 @@ struct WalkOptions: ParsableArguments {
 
     @Flag(
         help: ArgumentHelp(
-            "Also have each pair of members ping each other over UDP. That takes a second for "
-                + "each member."
+            "Also have each pair of members ping each other over UDP. This takes one second per "
+                + "member."
         )
     )
     var links: Bool = false
@@ -174,33 +180,33 @@ struct WalkOptions: ParsableArguments {
     @Flag(help: "Do not ping the members over UDP.")
     var noPing: Bool = false
 
-    @Flag(help: "Ask only the given addresses, as through a forwarded port.")
+    @Flag(help: "Query only the given addresses, for example through a forwarded port.")
     var onlyGiven: Bool = false
 
     @Option(
-        help: ArgumentHelp("How long one member may take. (default: 5s)", valueName: "duration"),
+        help: ArgumentHelp("Timeout for each member. (default: 5s)", valueName: "duration"),
         transform: DurationText.positive
     )
     var timeout: Duration = LookSettings().timeout
 
     @Option(
         help: ArgumentHelp(
-            "After this time, no further member is asked. (default: 2m)",
+            "Stop querying further members after this time. (default: 2m)",
             valueName: "duration"
         ),
         transform: DurationText.positive
     )
     var maxTime: Duration = WalkOptions.usual.timeLimit
 
-    @Option(help: ArgumentHelp("The most addresses to ask.", valueName: "count"))
+    @Option(help: ArgumentHelp("Maximum number of addresses to query.", valueName: "count"))
     var maxAddresses: Int = WalkOptions.usual.addressLimit
 
-    @Option(help: ArgumentHelp("How many members are asked at once.", valueName: "count"))
+    @Option(help: ArgumentHelp("Number of members to query concurrently.", valueName: "count"))
     var concurrency: Int = WalkOptions.usual.parallelLooks
 
     @Option(
         help: ArgumentHelp(
-            "If views differ, the pause before the second poll. (default: 3s)",
+            "Delay before polling again if the members' views differ. (default: 3s)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -209,7 +215,7 @@ struct WalkOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "The age from which a heartbeat in a ring is too old; 0s means never. (default: 1m)",
+            "Age at which a heartbeat in a ring counts as stale; 0s means never. (default: 1m)",
             valueName: "duration"
         ),
         transform: DurationText.zeroOrMore

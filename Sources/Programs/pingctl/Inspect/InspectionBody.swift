@@ -146,9 +146,9 @@ struct InspectionBody: APIBody {
             switch program {
             case .serf, .consul, .nomad:
                 "Members that failed so long ago that \(program.title) has forgotten them."
-            case .dskit: "Members that ended more than half a minute ago, and are in no ring."
+            case .dskit: "Members that stopped more than half a minute ago, and are in no ring."
             case .alertmanager, .memberlist:
-                "Members that ended more than half a minute ago: the tables forget them."
+                "Members that stopped more than half a minute ago: the tables forget them."
             }
         return [forgotten, "A part that has split off, unless one of its addresses was given."]
     }

@@ -14,7 +14,7 @@ struct CandidateOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Only members with this tag; repeatable, to require several tags.",
+            "Only members with this tag. Repeat it to require several tags.",
             valueName: "key=value"
         )
     )

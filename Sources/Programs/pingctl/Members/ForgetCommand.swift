@@ -8,17 +8,19 @@ import TextForms
 struct ForgetCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "forget",
-        abstract: "Removes dead and left members from the member lists of all nodes.",
+        abstract: "Removes dead or departed members from the member lists of all nodes.",
         discussion: """
-            Without it, nodes list dead members for 72h and left members for 24h (pingd \
-            --keep-dead, --keep-left). A member that returns is listed again. The history is kept. \
-            In a Serf cluster, Serf's agents remove the member too.
+            Normally, nodes list dead members for 72h, and members that left for 24h (pingd \
+            --keep-dead, --keep-left). This command removes them now, but keeps their history. A \
+            member that returns is listed again. In a Serf cluster, Serf agents remove the member \
+            too.
 
-            Each node also deletes the durable messages that wait for the member. Those that \
-            follow their key wait on for another owner. \(ConsequenceOptions.help)
+            Each node also deletes the durable messages that are waiting for the member. Messages \
+            sent with --follow wait for the next owner of their key instead. \
+            \(ConsequenceOptions.help)
 
-            A member that is alive is not removed: exit code 1. Nodes that do not respond in time \
-            are shown as silent, with exit code 2; they may list the member for longer.
+            A live member is not removed, and the exit code is 1. Nodes that do not respond in \
+            time are shown as silent and may keep listing the member; the exit code is then 2.
 
             EXAMPLES
               pingctl forget web3

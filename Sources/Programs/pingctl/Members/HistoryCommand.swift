@@ -10,11 +10,11 @@ struct HistoryCommand: NodeCommand {
         name: "history",
         abstract: "Shows what has changed in the cluster, when and why.",
         discussion: """
-            Lists the members that came, failed or left, and each member's deploys, roll backs, \
-            drains, reloads, maintenance, certificates and key rotations. Each node keeps its \
-            newest 10,000 entries, and with pingd --data-dir also after a restart. The oldest is \
-            listed first. --evidence shows what led to a change of a member: pings without a \
-            response, reports of other members, and refutations.
+            The history lists members that joined, failed or left, and each member's deploys, \
+            rollbacks, drains, reloads, maintenance, certificates and key rotations, oldest first. \
+            Each node keeps its latest 10,000 entries, which survive a restart with pingd \
+            --data-dir. --evidence shows what led to a member's change of state: unanswered pings, \
+            reports from other members, and refutations.
 
             EXAMPLES
               pingctl history --since 1h
@@ -42,7 +42,7 @@ struct HistoryCommand: NodeCommand {
     var since: String?
 
     @Option(
-        help: ArgumentHelp("Only changes of this member.", valueName: "name"),
+        help: ArgumentHelp("Only changes to this member.", valueName: "name"),
         completion: MemberNames.completion
     )
     var member: String?
@@ -66,11 +66,11 @@ struct HistoryCommand: NodeCommand {
 
     @Flag(
         name: [.customShort("v"), .customLong("evidence")],
-        help: "Show below each change what led to it."
+        help: "Show the evidence below each change."
     )
     var showsEvidence = false
 
-    @Flag(help: "Also show when errors and warnings of pingctl status began and ended.")
+    @Flag(help: "Also show when the errors and warnings of pingctl status appeared and cleared.")
     var findings: Bool = false
 
     @OptionGroup(title: "Output")

@@ -11,14 +11,14 @@ import WireSecurity
 struct InviteCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "invite",
-        abstract: "Prints the line with which another host joins the cluster.",
+        abstract: "Prints an invitation that lets another host join the cluster.",
         discussion: """
-            The line has the key of the cluster and the node's gossip address, so keep it as \
-            secret as a password. It works until you run pingctl keys rotate. On the new host, \
-            pass it to pingctl join -, or put it into the variable PINGD_JOIN.
+            The invitation is one line with the cluster's key and the node's gossip address, so \
+            treat it like a password. It is valid until you run pingctl keys rotate. On the new \
+            host, pass it to pingctl join -, or set PINGD_JOIN to it.
 
-            pingctl reads the key from the node's keyring. Run it on the node's machine, as root \
-            or as the user of pingd.
+            pingctl reads the key from the node's keyring, so run it on the node's machine, as \
+            root or as the user that runs pingd.
 
             EXAMPLES
               (umask 077; pingctl invite > invitation)

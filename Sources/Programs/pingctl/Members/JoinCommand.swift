@@ -11,21 +11,22 @@ import TextForms
 struct JoinCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "join",
-        abstract: "Joins the node to a cluster, with an invitation or the address of a member.",
+        abstract: "Joins the node to a cluster, using an invitation or a member's address.",
         discussion: """
             To add this host to a cluster, run: ssh web1 pingctl invite | pingctl join -
 
-            With -, pingctl reads the invitation from standard input. The node tries its key at \
-            the member, saves it, and joins. A node that has had other members keeps its own key.
+            With -, pingctl reads the invitation from standard input. The node verifies the \
+            invitation's key with the member, saves it, and joins. A node that has already been in \
+            a cluster with other members keeps its own key.
 
-            A node that has the key already needs only an address: HOST or HOST:PORT, with the \
-            gossip port of the member, not that of its HTTP API. Without a port, the node uses its \
-            own gossip port (7946 by default). If a name stands for several hosts, one of them is \
-            enough.
+            A node that already has the key needs only an address: HOST or HOST:PORT. Use the \
+            member's gossip port, not its HTTP port. Without a port, the node uses its own gossip \
+            port (7946 by default). If a hostname resolves to several hosts, reaching one of them \
+            is enough.
 
-            --timeout is for all addresses together, at most 60s; attempts that have begun \
-            continue after that. The exit code is 1 if no address was reached, and 2 if some were \
-            not.
+            --timeout covers all addresses together, and is at most 60s. Attempts in progress \
+            continue after it expires. The exit code is 1 if no address was reached, and 2 if only \
+            some were.
 
             EXAMPLES
               pingctl join 10.0.0.2

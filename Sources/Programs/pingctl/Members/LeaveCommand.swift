@@ -9,18 +9,18 @@ struct LeaveCommand: NodeCommand {
         name: "leave",
         abstract: "Makes the node leave the cluster, and stops it.",
         discussion: """
-            The other members list the node as left at once, instead of declaring it dead later. \
-            The process of pingd ends; to rejoin, start it again. pingctl asks before it does \
-            this. In a script, pass --yes.
+            The other members immediately list the node as left, instead of declaring it dead \
+            later. The pingd process exits; to rejoin, start it again. pingctl prompts for \
+            confirmation, so pass --yes in a script.
 
-            Messages that wait for a reader, dead letters and the outbox stay on the node's disk, \
-            and no other member takes them over. pingctl first says how many they are. The jobs \
-            of queues are handed over; if no other member could take some, the exit code is 2. \
-            pingctl also names the queues whose settings would end with their last holder.
+            Unread messages, dead letters and the outbox stay on the node's disk, and no other \
+            member takes them over. pingctl first reports how many there are. Queued jobs are \
+            handed over to other members; if some cannot be, the exit code is 2. pingctl also \
+            lists the queues whose settings would be lost with their last holder.
 
-            --timeout is the time for handing jobs over and for telling the other members, at \
-            most 60s. Its default is 30s while the cluster has jobs. If the members cannot be \
-            told in time, the node stops anyway, and the exit code is 2.
+            --timeout limits the time to hand over jobs and notify the other members. It is at \
+            most 60s, and defaults to 30s if the cluster has jobs. If the members cannot be \
+            notified in time, the node stops anyway, and the exit code is 2.
 
             EXAMPLES
               pingctl leave

@@ -16,7 +16,8 @@ enum MemberList {
     static func warning(about members: MembersBody) -> String? {
         guard !members.complete else { return nil }
         guard !members.localName.isEmpty else {
-            return "no member answers the observer, so the list may be old; see pingctl status"
+            return
+                "no member responds to the observer, so the list may be stale; see pingctl status"
         }
         return "\(members.localName) has not found its cluster yet, so members may be missing; "
             + "see pingctl status"

@@ -66,9 +66,10 @@ struct MemberOutput: ParsableArguments {
     @Option(
         name: [.customShort("o"), .customLong("output")],
         help: ArgumentHelp(
-            "Output format. table fits the terminal, wide shows all columns, name shows only "
-                + "names. json is the response as sent, ndjson has one line per item. hosts and "
-                + "template=TEXT or template=@FILE are for the files of other programs.",
+            "Output format. table fits the terminal, wide shows all columns, and name shows only "
+                + "names. json is the raw response, and ndjson has one line per item. hosts, "
+                + "template=TEXT and template=@FILE generate configuration files for other "
+                + "programs.",
             valueName: "format"
         )
     )
@@ -79,7 +80,7 @@ struct MemberOutput: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "With -o hosts or template: the file to write.",
+            "File to write, with -o hosts or -o template.",
             valueName: "file"
         ),
         completion: .file()

@@ -14,27 +14,29 @@ struct MembersCommand: ClientCommand {
         abstract: "Shows the members of the cluster, as the node sees them.",
         discussion: """
             Dead members are listed for 72h, and members that left for 24h (pingd --keep-dead, \
-            --keep-left). If you name members, each is shown in full, with its latest changes and \
-            their causes. The exit code is 2 while the node has not found its cluster.
+            --keep-left). If you give names, those members are shown in detail, with their latest \
+            changes and the causes. The exit code is 2 if the node has not found its cluster yet.
 
-            --watch shows every change until you press Ctrl-C. On a terminal it redraws the list; \
-            elsewhere it adds a line for each member that changed, or with -o json the whole list.
+            --watch shows every change until you press Ctrl-C. On a terminal, it redraws the list. \
+            Otherwise it prints a line for each member that changed, or the whole list with -o json.
 
-            -o hosts and -o template=TEXT write one line for each member that is alive or suspect, \
-            for the configuration of other programs. A template can have {{name}}, {{ip}}, \
-            {{host}} (the address, an IPv6 one in brackets), {{port}}, {{address}}, {{state}}, \
-            {{http}}, {{meta.TAG}}, and for each healthy instance of the --service {{service}} \
-            (host:port), {{instance}} (its id) and {{weight}}; lines without \
-            them are written once. Members without the tag, or whose service only they reach, are \
-            left out. So are members whose name or tag could change the meaning of a line. \
-            -o template=@FILE reads the template from a file.
+            -o hosts and -o template=TEXT generate configuration for other programs, with one line \
+            for each alive or suspect member. -o template=@FILE reads the template from a file. A \
+            template can use {{name}}, {{ip}}, {{host}} (the IP address, in brackets if IPv6), \
+            {{port}}, {{address}}, {{state}}, {{http}} and {{meta.TAG}}. With --service, it can \
+            also use {{service}} (host:port), {{instance}} (the id) and {{weight}} for each \
+            healthy instance. Lines without placeholders are written once. A member is skipped if \
+            it does not have the tag, if its service is reachable only locally, or if a value \
+            could change the meaning of a line: only letters, digits and -._~:/@+,=[] are allowed. \
+            For -o hosts, the name must also be a valid hostname, and not a reserved one such as \
+            localhost.
 
-            --file writes the lines to a file; with --watch, again after each change. In a hosts \
-            file, only the lines between two marks of pingctl are replaced. A command after -- is \
-            run after each change, with the lines as standard input. If it fails, it is run again \
-            after 1s, 2s, 4s and so on, and at the next start with the same --file. Nothing is \
-            written while the node has not found its cluster: --watch waits, and without it the \
-            exit code is 75.
+            --file writes the lines to a file, and --watch rewrites it after each change. In a \
+            hosts file, only the lines between pingctl's two markers are replaced. If you give a \
+            command after --, it runs after each change, with the lines on standard input. A \
+            failed command is retried after 1s, 2s, 4s and so on, and at the next start with the \
+            same --file. Nothing is written until the node has found its cluster: --watch waits \
+            for that, and otherwise the exit code is 75.
 
             EXAMPLES
               pingctl members
@@ -53,7 +55,7 @@ struct MembersCommand: ClientCommand {
     )
 
     @Argument(
-        help: ArgumentHelp("Names of members to show in full.", valueName: "member"),
+        help: ArgumentHelp("Names of members to show in detail.", valueName: "member"),
         completion: MemberNames.completion
     )
     var names: [String] = []
@@ -78,7 +80,7 @@ struct MembersCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Only members with this tag; repeatable, to require several tags.",
+            "Only members with this tag. Repeat it to require several tags.",
             valueName: "key=value"
         )
     )

@@ -14,8 +14,10 @@ struct OwnerCommand: NodeCommand {
             other members. To send a message to the owner of a key, use pingctl send --owner.
 
             With --self, the exit code says whether the node is the owner: 0 if it is, 1 if not. \
-            This is no lock: in a network partition, each side has an owner. Set --min-members to \
-            more than half of the members, and the smaller side gets exit code 75.
+            This is not a lock: during a network partition, each side has its own owner. If you \
+            set --min-members to more than half of the members, the smaller side exits with 75. \
+            The exit code is also 75 if there is no candidate or the node has not found its \
+            cluster, and 1 if the service is unknown.
 
             EXAMPLES
               pingctl owner user-42
@@ -27,12 +29,12 @@ struct OwnerCommand: NodeCommand {
 
     static let acceptsNodeOption = true
 
-    @Argument(help: ArgumentHelp("Any text, such as the id of a user.", valueName: "key"))
+    @Argument(help: ArgumentHelp("Any string, such as a user id.", valueName: "key"))
     var key: String
 
     @Option(
         help: ArgumentHelp(
-            "Show this many members, for replicas: the owner, and those that would follow it.",
+            "Show this many members, for placing replicas: the owner, and those next in line.",
             valueName: "n"
         )
     )
@@ -40,13 +42,13 @@ struct OwnerCommand: NodeCommand {
 
     @Flag(
         name: .customLong("self"),
-        help: "Print no table, and exit with 1 unless the node is among the owners."
+        help: "Print nothing, and exit with 1 unless the node is among the owners."
     )
     var asksForSelf: Bool = false
 
     @Option(
         help: ArgumentHelp(
-            "Exit with 75 if fewer members could own the key; suspect ones count.",
+            "Exit with 75 if fewer members than this could own the key. Suspect members count.",
             valueName: "n"
         )
     )

@@ -10,10 +10,10 @@ struct ReachabilityCommand: NodeCommand {
         name: "reachability",
         abstract: "Checks that every live member responds, and lists those that do not.",
         discussion: """
-            The node probes its members in turn, one per probe interval (1 s by default), whatever \
-            program they run. This command waits until every alive or suspect member has responded \
-            to a new probe, or missed two in a row. That takes about a second per member. If a \
-            member did not respond, the exit code is 1.
+            The node probes its members in turn, one per probe interval (1s by default), whatever \
+            software they run. This command waits until every alive or suspect member has either \
+            responded to a new probe or missed two in a row, which takes about a second per \
+            member. If a member did not respond, the exit code is 1.
 
             EXAMPLES
               pingctl reachability
@@ -23,7 +23,7 @@ struct ReachabilityCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How long to wait for all members. (default: 30s, and 3s for each member)",
+            "How long to wait for all members. (default: 30s plus 3s per member)",
             valueName: "duration"
         ),
         transform: DurationText.positive

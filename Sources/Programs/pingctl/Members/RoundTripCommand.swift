@@ -10,14 +10,14 @@ struct RoundTripCommand: TableCommand {
         name: "rtt",
         abstract: "Shows the round-trip times between the node and its members.",
         discussion: """
-            Without a name, it shows the times from the node to all members; with one name, to \
-            that member. The times are those of the latest probes, so they may be some seconds \
-            old. If no time is known, the exit code is 1.
+            Without a name, this shows the times from the node to all members; with one name, the \
+            time to that member. The times come from the latest probes, so they may be a few \
+            seconds old. If no time is known, the exit code is 1.
 
-            With two names, it shows the time between these members. In a Serf cluster, this is \
-            the estimate that serf rtt prints. In other clusters, the node asks both for their \
-            latest probes. If it cannot, pingctl asks the API of the first member, at the address \
-            in its tags. It sends the token only to nodes that you name with --url.
+            With two names, it shows the time between those members. In a Serf cluster, this is \
+            the estimate that serf rtt prints. In other clusters, the node queries both members \
+            for their latest probes. If that fails, pingctl queries the first member's API, at the \
+            address in its tags. It sends your token only to nodes that you specify with --url.
 
             EXAMPLES
               pingctl rtt

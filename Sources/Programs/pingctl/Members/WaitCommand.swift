@@ -10,9 +10,9 @@ struct WaitCommand: ClientCommand {
         name: "wait",
         abstract: "Waits until members are alive, or until status finds no problems.",
         discussion: """
-            Prints nothing when all that is asked for holds. If --timeout ends first, pingctl says \
-            what is missing, and the exit code is 1. It also waits for a node that does not \
-            respond yet.
+            pingctl prints nothing, and exits once all conditions are met. It also waits for a \
+            node that is not responding yet. If --timeout expires first, it reports what is \
+            missing and exits with 1.
 
             EXAMPLES
               pingctl wait --well --timeout 5m
@@ -28,7 +28,7 @@ struct WaitCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How many members must be alive, the node itself included.",
+            "Number of members that must be alive, including the node itself.",
             valueName: "number"
         )
     )
@@ -41,7 +41,10 @@ struct WaitCommand: ClientCommand {
     var member: [String] = []
 
     @Flag(
-        help: "Waits until pingctl status finds no problems, as before stopping the next host."
+        help:
+            """
+            Wait until pingctl status finds no problems, for example before stopping the next host.
+            """
     )
     var well: Bool = false
 

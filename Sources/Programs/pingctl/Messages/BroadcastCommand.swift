@@ -10,12 +10,12 @@ import TextForms
 struct BroadcastCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "broadcast",
-        abstract: "Sends a small message to the other members, and waits for none.",
+        abstract: "Sends a small message to the other members, without waiting for delivery.",
         discussion: """
-            The message must fit into one packet (about 1,390 bytes). Each pingd node that is \
-            alive gets it once. Of other members, gossip reaches a few; in a cluster of more than \
-            four, expect some to miss it. MEMBERS counts all that may get it. To learn who has, \
-            use pingctl send.
+            The message must fit in one packet (about 1,390 bytes). Each live pingd node receives \
+            it once. Gossip reaches only a few of the members that are not pingd, so in a cluster \
+            of more than four, expect some of those to miss it. MEMBERS counts all possible \
+            recipients. To find out who received a message, use pingctl send.
 
             EXAMPLES
               pingctl broadcast --text 'cache 17 is stale'
@@ -56,21 +56,26 @@ struct BroadcastCommand: NodeCommand {
 struct MessageOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The key of a message that has a key and a value.",
+            "Key of a key/value message.",
             valueName: "key"
         )
     )
     var key: String?
 
-    @Option(help: ArgumentHelp("The value, 0 to 18446744073709551615.", valueName: "number"))
+    @Option(
+        help: ArgumentHelp(
+            "Value of a key/value message, 0 to 18446744073709551615.",
+            valueName: "number"
+        )
+    )
     var value: UInt64?
 
-    @Option(help: ArgumentHelp("A text, sent as UTF-8.", valueName: "text"))
+    @Option(help: ArgumentHelp("Text, sent as UTF-8.", valueName: "text"))
     var text: String?
 
     @Option(
         help: ArgumentHelp(
-            "A JSON value, sent without spaces between its parts.",
+            "A JSON value, sent in compact form.",
             valueName: "json"
         )
     )
@@ -122,7 +127,7 @@ struct MessageOptions: ParsableArguments {
 
 /// The bytes of a call or of a reply: none, or of exactly one kind.
 struct ContentOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("A text.", valueName: "text"))
+    @Option(help: ArgumentHelp("Text to send.", valueName: "text"))
     var text: String?
 
     @Option(help: ArgumentHelp("A JSON value, sent as typed.", valueName: "json"))

@@ -8,12 +8,13 @@ import TextForms
 struct EventCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "event",
-        abstract: "Sends an event to all members: a name, and an optional text or file.",
+        abstract: "Sends a named event to all members, with an optional payload.",
         discussion: """
-            Programs receive it with pingctl events --types user-event. In a Serf cluster, the \
-            event handlers of Serf's agents receive it too, and an event has at most 512 bytes, 30 \
-            of them for Serf. In other clusters, all pingd nodes receive it, and it has at most 16 \
-            KiB. MEMBERS counts the other members that it is sent to.
+            Applications receive the event with pingctl events --types user-event. In a Serf \
+            cluster, the event handlers of Serf agents receive it too, and it is limited to 512 \
+            bytes, including 30 bytes of Serf's overhead. In other clusters, all pingd nodes \
+            receive it, and the limit is 16 KiB. MEMBERS counts the other members that it is sent \
+            to.
 
             EXAMPLES
               pingctl event deploy v1.2
@@ -28,7 +29,7 @@ struct EventCommand: NodeCommand {
     @OptionGroup
     var payload: PayloadOptions
 
-    @Flag(help: "If several events have this name, Serf's event handlers get only the newest.")
+    @Flag(help: "If several events have this name, run Serf's event handlers only for the newest.")
     var coalesce = false
 
     @OptionGroup(title: "Output")

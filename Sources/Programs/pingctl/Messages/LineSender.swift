@@ -34,6 +34,9 @@ protocol LineDestination {
 ///
 /// One batch is under way at a time. That keeps the order, and slows the input down to what the
 /// recipients take.
+///
+/// A batch is sent when it is full or the input pauses. It waits while a live recipient's share of
+/// the outbox is full, but a full disk stops the command immediately.
 struct LineSender<Destination: LineDestination> {
     /// Lines of a batch.
     private static var lineLimit: Int { 2_000 }

@@ -63,7 +63,7 @@ struct LineTotals: APIBody {
         results += behind.prefix(Self.resultLimit - results.count)
         guard let first = behind.first else { return nil }
         let more = behind.count > 1 ? " (and \(behind.count - 1) more in its batch)" : ""
-        let reason = first.explanation ?? "only \(first.status) when the timeout ended"
+        let reason = first.explanation ?? "only \(first.status) when the timeout expired"
         return "line \(first.line ?? 0) to \(first.to): \(reason)\(more)"
     }
 
@@ -96,8 +96,9 @@ struct LineTotals: APIBody {
         }
         if let forgotten {
             console.complain(
-                "\(forgotten) of them wait no more, and are not counted: they were delivered or "
-                    + "have expired, and the node keeps only the newest 10,000 results"
+                "\(forgotten) of them are no longer waiting, and are not counted: they were "
+                    + "delivered or have expired, and the node keeps only the newest 10,000 "
+                    + "results"
             )
         }
     }

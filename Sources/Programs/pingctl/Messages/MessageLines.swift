@@ -3,6 +3,11 @@
 import GatewayAPI
 
 /// Makes messages of the lines of `pingctl send --lines`, by POST /send/batch.
+///
+/// A second run with the same idempotency key finds its batches by their line numbers, and stops at
+/// the first whose lines or options differ, `--wait` included. It also sends the lines that had no
+/// recipient, and with `--wait` it waits for the earlier lines too. Without `--durable`, a key does
+/// not cover a batch during which the node was killed.
 struct MessageLines: LineDestination {
     typealias Answer = PostAnswer<BatchResultBody>
 

@@ -10,18 +10,18 @@ struct MessagesCommand: TableCommand {
         abstract: "Shows the messages that the node received.",
         discussion: """
             The inbox keeps the newest messages. If older ones were dropped, a note on standard \
-            error says which. FROM is a dash if the protocol does not name the sender, as for all \
-            messages that came by stream.
+            error lists them. FROM is a dash if the protocol does not identify the sender, which \
+            is the case for all messages that arrived by stream.
 
-            --follow shows the messages in the inbox, and then every new one, until you press \
-            Ctrl-C. After a broken connection it goes on where it stopped. If there are several \
-            nodes, each line names its node; without --follow the messages are sorted by time.
+            --follow shows the messages in the inbox, and then each new one until you press \
+            Ctrl-C. If the connection is lost, it resumes where it left off. If you query several \
+            nodes, each line shows its node, and without --follow the messages are sorted by time.
 
-            --limit N shows the newest N messages. With --after or --follow, pingctl ends after N \
+            --limit N shows the newest N messages. With --after or --follow, pingctl exits after N \
             messages.
 
             Durable messages wait in the inbox until a reader has fetched them. pingctl counts as \
-            that reader only with --after, or with --follow into a pipe or a file.
+            that reader only with --after, or when --follow writes to a pipe or a file.
 
             EXAMPLES
               pingctl messages
@@ -51,7 +51,7 @@ struct MessagesCommand: TableCommand {
     @Option(help: ArgumentHelp("Only messages with this topic; repeatable.", valueName: "name"))
     var topic: [String] = []
 
-    @Flag(help: "Keep running, and show new messages as they come.")
+    @Flag(help: "Keep running, and show new messages as they arrive.")
     var follow = false
 
     @OptionGroup(title: "With --follow")

@@ -8,7 +8,7 @@ import TextForms
 struct OutboxCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         name: "outbox",
-        abstract: "Shows and cancels the durable messages that wait for their recipients.",
+        abstract: "Shows or cancels durable messages that are waiting for delivery.",
         discussion: """
             The node needs pingd --data-dir.
 
@@ -25,12 +25,12 @@ struct OutboxCommand: ParsableCommand {
 struct ListOutboxCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "list",
-        abstract: "Shows how many durable messages wait for each member, and why.",
+        abstract: "Shows how many durable messages are waiting for each member, and why.",
         discussion: """
-            AGE is that of the oldest message, and EXPIRES is when its --ttl ends. REASON is \
-            sending, member-away, inbox-full (the member's readers are behind), unread (the \
-            member has no data directory, and confirms a message when it is read) or \
-            not-confirmed (the member is alive, but cannot be reached or cannot store).
+            AGE is the age of the oldest message, and EXPIRES is when its --ttl runs out. REASON \
+            is sending, member-away, inbox-full (the member's readers are behind), unread (the \
+            member has no data directory, so it acknowledges a message only once it is read) or \
+            not-confirmed (the member is alive, but is unreachable or cannot store the message).
 
             EXAMPLES
               pingctl outbox list
@@ -71,11 +71,11 @@ struct ListOutboxCommand: NodeCommand {
 struct CancelOutboxCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "cancel",
-        abstract: "Deletes the durable messages that wait at this node for a member.",
+        abstract: "Deletes this node's undelivered durable messages for a member.",
         discussion: """
-            Their copies fail with the code given-up. Those that were on their way may have \
-            arrived, or may still arrive. pingctl forget cancels a dead member's messages at all \
-            nodes.
+            Delivery to that member fails with the code given-up. Messages that were in flight may \
+            have arrived, or may still arrive. To cancel a dead member's messages on all nodes, \
+            use pingctl forget.
 
             EXAMPLES
               pingctl outbox cancel web3

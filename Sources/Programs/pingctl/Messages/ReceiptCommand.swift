@@ -10,7 +10,8 @@ struct ReceiptCommand: NodeCommand {
         name: "receipt",
         abstract: "Shows whether a message that the node sent has been delivered.",
         discussion: """
-            pingctl send -o json shows the id. The node remembers its newest 10,000 messages.
+            pingctl send -o json shows the message's id. The node remembers the last 10,000 \
+            messages that it sent.
 
             EXAMPLES
               pingctl receipt 01M81B7BV0ZN5FAHMQ2S0N5T2Q

@@ -14,28 +14,31 @@ struct SendCommand: NodeCommand {
         name: "send",
         abstract: "Sends a message to other members, or adds a job to a queue.",
         discussion: """
-            pingctl waits until the message is "delivered": the recipient has it in its inbox. \
-            Only pingd nodes confirm that. For other memberlist nodes it waits until the message \
-            is "sent": their system has accepted every byte.
+            pingctl waits until the message is "delivered", which means that it is in the \
+            recipient's inbox. Only pingd nodes acknowledge delivery. For other memberlist nodes, \
+            pingctl waits until the message is "sent": their operating system has accepted every \
+            byte.
 
-            --timeout is the time for the delivery, at most 60s. If it ends first, the exit code \
-            is 75 and the delivery goes on; pingctl receipt shows its result.
+            --timeout limits that wait, and is at most 60s. If it expires, the exit code is 75 and \
+            delivery continues; pingctl receipt shows the outcome.
 
-            With --durable, the node stores the message on its disk, and pingctl ends with exit \
-            code 0 unless --wait is given. The node delivers the message when the recipient is \
-            back, even if either of them restarts.
+            With --durable, the node stores the message on disk, and delivers it when the \
+            recipient is back, even if either of them restarts. pingctl exits with 0 once the \
+            message is stored, unless you pass --wait.
 
-            With --lines, each line of standard input or of --file is a message; empty lines are \
-            skipped. pingctl sends them in order and in batches, at once if the input pauses. \
-            --timeout holds for each batch. Lines that fail are reported on standard error, and \
-            pingctl stops if a whole batch does. With --durable it also lists the ids of each \
-            batch, for pingctl receipt. With --durable and --idempotency-key, the same command \
-            sends only the rest of an input that it did not finish, or that has grown.
+            With --lines, each non-empty line of standard input or --file is a message. pingctl \
+            sends them in order and in batches, and sends a partial batch as soon as the input \
+            pauses. --timeout applies to each batch. Failed lines are reported on standard error, \
+            and pingctl stops if a whole batch fails. With --durable, it also lists each batch's \
+            ids for pingctl receipt. If you add --idempotency-key as well, you can rerun the \
+            command after an interruption or after the input has grown, and it sends only the \
+            remaining lines.
 
-            With --queue, the message is a job that any worker of pingctl consume --queue may \
-            do. pingctl ends when two disks have it, and warns if only one has. After a failure \
-            it repeats the request under one idempotency key, for --timeout (here 30s). With \
-            --lines it stops at a batch that is refused, and says which lines were stored.
+            With --queue, the message is a job that any pingctl consume --queue worker can run. \
+            pingctl exits once the job is on two disks, and warns if it is on only one. After a \
+            failure, it retries with the same idempotency key until --timeout expires (30s by \
+            default). With --lines, it stops at the first rejected batch, and reports which lines \
+            were stored.
 
             EXAMPLES
               pingctl send --key ping --value 0
@@ -74,7 +77,7 @@ struct SendCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Send to the member that owns this key, see pingctl owner.",
+            "Send to the member that owns this key; see pingctl owner.",
             valueName: "key"
         )
     )
@@ -91,7 +94,7 @@ struct SendCommand: NodeCommand {
     @OptionGroup
     var candidates: CandidateOptions
 
-    @Flag(help: "Send one UDP packet instead of a stream; it can get lost unnoticed.")
+    @Flag(help: "Send one UDP packet instead of using a stream. It may be lost without notice.")
     var bestEffort = false
 
     @Option(
@@ -104,7 +107,7 @@ struct SendCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Makes a retry safe: a request with the same key and message is carried out only once.",
+            "Make retries safe: a request with the same key and message is executed only once.",
             valueName: "key"
         )
     )
@@ -115,20 +118,20 @@ struct SendCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "With --durable: how long to keep the message, 1s to 168h. (default: until its "
-                + "recipient is back) With --queue: how long after its delay the job may start, "
-                + "1s to 365d. (default: the queue's, or 7d)",
+            "With --durable, how long to keep the message, 1s to 168h. (default: until its "
+                + "recipient is back) With --queue, how long the job can wait to start after its "
+                + "delay, 1s to 365d. (default: the queue's, or 7d)",
             valueName: "duration"
         ),
         transform: DurationText.upToAYear
     )
     var ttl: Duration?
 
-    @Flag(help: "With --durable and --owner: if the owner dies or leaves, send to the next one.")
+    @Flag(help: "With --durable and --owner, send to the next owner if this one dies or leaves.")
     var follow: Bool = false
 
     @Option(
-        help: ArgumentHelp("A topic, by which readers choose their messages.", valueName: "name")
+        help: ArgumentHelp("Topic of the message, which readers can filter by.", valueName: "name")
     )
     var topic: String?
 
@@ -136,7 +139,10 @@ struct SendCommand: NodeCommand {
     var lines: Bool = false
 
     @Argument(
-        help: ArgumentHelp("The same as --text, after --to, --owner or --queue.", valueName: "text")
+        help: ArgumentHelp(
+            "Short for --text; requires --to, --owner or --queue.",
+            valueName: "text"
+        )
     )
     var shortText: String?
 
@@ -223,7 +229,7 @@ struct SendCommand: NodeCommand {
         ]
         guard let option = options.first(where: \.isGiven) else { return }
         throw ValidationError(
-            "\(option.name) does not fit --queue, because \(option.reason); leave it out"
+            "\(option.name) cannot be used with --queue, because \(option.reason); leave it out"
         )
     }
 

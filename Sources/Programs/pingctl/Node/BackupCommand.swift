@@ -10,13 +10,14 @@ struct BackupCommand: ClientCommand {
         name: "backup",
         abstract: "Saves the node's data to a file, while the node runs.",
         discussion: """
-            The file holds the data directory of the node (pingd --data-dir) as it was at one \
-            moment: messages, consumers, durable messages that are not delivered yet, and \
-            idempotency keys. An older file of the same name is replaced when the backup is \
-            complete. Only you can read the file. With - the backup goes to standard output.
+            The backup is a consistent snapshot of the node's data directory (pingd --data-dir): \
+            messages, consumers, undelivered durable messages, and idempotency keys. An existing \
+            file is replaced only when the backup is complete. Only you can read the file. With -, \
+            the backup goes to standard output.
 
-            To restore a backup, stop pingd, delete journal.sqlite* in the data directory, copy \
-            the backup there as journal.sqlite, give it the owner of the directory, and start pingd.
+            To restore a backup, stop pingd and delete journal.sqlite* in the data directory. Copy \
+            the backup there as journal.sqlite, give it the same owner as the directory, and start \
+            pingd.
 
             EXAMPLES
               pingctl backup web1.sqlite
@@ -38,7 +39,9 @@ struct BackupCommand: ClientCommand {
 
     func validate() throws {
         guard file != "-" || isatty(STDOUT_FILENO) == 0 else {
-            throw ValidationError("a backup is not for a terminal; name a file, or add a pipe")
+            throw ValidationError(
+                "cannot write a backup to a terminal; give a file name, or use a pipe"
+            )
         }
     }
 

@@ -5,10 +5,10 @@ import GatewayAPI
 
 /// Whether a change of keys is for all members.
 struct KeyScopeOptions: ParsableArguments {
-    @Flag(help: "For all members, not only this node.")
+    @Flag(help: "Apply the change to all members, not only this node.")
     var all = false
 
-    @Flag(help: "With --all: make the change even if it cuts members off.")
+    @Flag(help: "With --all, make the change even if it cuts off members.")
     var force = false
 
     func validate() throws {
@@ -22,26 +22,32 @@ struct RotateKeysCommand: NodeCommand {
         name: "rotate",
         abstract: "Replaces the keys of the whole cluster with a new one.",
         discussion: """
-            pingctl makes a new key, installs it on all members, makes it the primary key, and \
-            removes all other keys. A step begins when all members have finished the one before. \
-            If a member fails, pingctl stops, names it, and exits with 2. All members can still \
-            read each other's gossip, so you can run the command again later.
+            pingctl generates a new key, installs it on all members, makes it the primary key, and \
+            removes all other keys. Each step starts only when all members have finished the \
+            previous one. If a member fails, pingctl reports it and exits with 2. All members can \
+            still read each other's gossip, so you can run the command again later.
 
-            Members that are dead or have left do not get the new key; pingctl names them. Before \
-            you start them again, copy the keyring of another member to them.
+            Members that are dead or have left do not get the new key, and pingctl lists them. \
+            Before you restart them, copy another member's keyring to them.
 
-            Each pingd needs --data-dir or --keyring, to keep the new key over a restart. \
+            Each pingd needs --data-dir or --keyring, so that the new key survives a restart. \
             Otherwise pingctl changes nothing, and exits with 1.
 
-            In a Consul cluster, pingctl changes nothing and exits with 1: only consul keyring \
-            reaches the WAN pool of the servers too.
+            In a Consul cluster, pingctl also changes nothing and exits with 1, because only \
+            consul keyring updates the servers' WAN pool as well.
 
             EXAMPLES
               pingctl keys rotate
             """
     )
 
-    @Flag(help: "In Consul: replace the keys of the LAN pool, although the WAN pool keeps its own.")
+    @Flag(
+        help:
+            """
+            In Consul, replace the keys of the LAN pool, even though the WAN pool keeps its old \
+            ones.
+            """
+    )
     var lanOnly = false
 
     @OptionGroup(title: "Output")
@@ -62,7 +68,7 @@ struct RotateKeysCommand: NodeCommand {
         for sentence in before.body.undone ?? [] { session.console.complain(sentence) }
         guard before.body.undone == nil || lanOnly else {
             _ = session.showRings(before)
-            session.console.complain("nothing was changed; to go on nevertheless, add --lan-only")
+            session.console.complain("nothing was changed; to continue anyway, add --lan-only")
             return .no
         }
         let unsaved: [String] = before.body.members.filter { $0.saved == false }.map(\.name)

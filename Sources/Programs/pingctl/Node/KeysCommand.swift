@@ -11,14 +11,15 @@ import TextForms
 struct KeysCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         name: "keys",
-        abstract: "Shows or changes the keys that gossip is encrypted with.",
+        abstract: "Shows or changes the gossip encryption keys.",
         discussion: """
-            Each member has its own keyring. With --all, a command is for all members; without it, \
-            for one node.
+            Each member has its own keyring. A command applies to one node, or with --all to every \
+            member.
 
-            pingctl keys rotate replaces the key of the whole cluster. To do it step by step, \
+            pingctl keys rotate replaces the key of the whole cluster. To do that manually, \
             install a new key on all members, then use it on all, then remove the old one from \
-            all. If a member uses a key that others do not have, they cannot read what it sends.
+            all. The order matters, because members cannot read gossip that is encrypted with a \
+            key they do not have.
 
             EXAMPLES
               pingctl keys
@@ -41,7 +42,7 @@ struct KeysCommand: ParsableCommand {
 struct GenerateKeyCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "generate",
-        abstract: "Makes a new random key, and prints it.",
+        abstract: "Generates a random key, and prints it.",
         discussion: """
             Keep the key in a file that only you can read. pingctl does not contact the node.
 
@@ -50,7 +51,7 @@ struct GenerateKeyCommand: ClientCommand {
             """
     )
 
-    @Option(help: ArgumentHelp("Length of the key: 256, 192 or 128.", valueName: "number"))
+    @Option(help: ArgumentHelp("Key length in bits: 256, 192 or 128.", valueName: "number"))
     var bits = 256
 
     func validate() throws {
@@ -151,7 +152,7 @@ struct RemoveKeyCommand: NodeCommand {
             """
     )
 
-    @Argument(help: ArgumentHelp("Id of the key, as keys list shows it.", valueName: "id"))
+    @Argument(help: ArgumentHelp("Id of the key, as shown by keys list.", valueName: "id"))
     var id: String
 
     @OptionGroup(title: "All members")
@@ -177,11 +178,11 @@ struct RemoveKeyCommand: NodeCommand {
 struct UseKeyCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "use",
-        abstract: "Makes a key the primary one, with which the node or all members encrypt.",
+        abstract: "Sets the primary key, which the node or all members encrypt with.",
         discussion: """
-            Do this only when all members have the key; those without it cannot read what is sent. \
-            With --all, pingctl checks that first, and changes nothing if a member does not have \
-            the key.
+            Do this only when all members have the key, because those without it cannot decrypt \
+            the gossip. With --all, pingctl checks that first, and changes nothing if a member \
+            does not have the key.
 
             EXAMPLES
               pingctl keys use be45cb2605bf36be --all
@@ -189,7 +190,7 @@ struct UseKeyCommand: NodeCommand {
             """
     )
 
-    @Argument(help: ArgumentHelp("Id of the key, as keys list shows it.", valueName: "id"))
+    @Argument(help: ArgumentHelp("Id of the key, as shown by keys list.", valueName: "id"))
     var id: String
 
     @OptionGroup(title: "All members")
@@ -227,7 +228,7 @@ extension CommandContext {
         show(answer)
         if !answer.body.saved {
             console.complain(
-                "this lasts until the node ends: it has no file for its keys (pingd --data-dir)"
+                "this lasts until the node stops: it has no file for its keys (pingd --data-dir)"
             )
         }
         return .done

@@ -14,8 +14,9 @@ struct MetaCommand: ParsableCommand {
         name: "meta",
         abstract: "Shows or changes the node's tags, which all members see.",
         discussion: """
-            All tags of a node share 512 bytes, and pingd uses some of them itself. A change lasts \
-            until pingd stops. At each start, the node has the tags of pingd --meta.
+            A node's tags are limited to 512 bytes in total, and pingd uses some of that itself. \
+            Changes last until pingd stops: at each start, the tags are reset to those of pingd \
+            --meta.
 
             EXAMPLES
               pingctl meta
@@ -57,9 +58,9 @@ struct SetMetaCommand: NodeCommand {
         name: "set",
         abstract: "Sets tags of the node, and announces them to the cluster.",
         discussion: """
-            Other tags stay, unless --replace is given. --timeout is the time for the \
-            announcement, at most 60s. If it ends first, the announcement goes on, and the exit \
-            code is 2.
+            Other tags are kept, unless you pass --replace. --timeout limits the wait for the \
+            announcement, and is at most 60s. If it expires, the announcement continues, and the \
+            exit code is 2.
 
             EXAMPLES
               pingctl meta set zone=1a role=web
@@ -156,7 +157,7 @@ extension CommandContext {
         guard answer.body.told != false else {
             console.complain(
                 "the tags are changed, but not all members know it after \(node.timeout.text); the "
-                    + "announcement goes on"
+                    + "announcement continues"
             )
             return .partly
         }

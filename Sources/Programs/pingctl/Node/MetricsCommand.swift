@@ -31,7 +31,7 @@ struct MetricsCommand: ClientCommand {
     @Option(
         name: [.customShort("o"), .customLong("output")],
         help: ArgumentHelp(
-            "Output format. text is the response as sent, table is for people, ndjson has one "
+            "Output format. text is the raw response, table is human-readable, and ndjson has one "
                 + "line per value.",
             valueName: "format"
         )

@@ -8,7 +8,7 @@ import JSONText
 struct SelfCommand: TableCommand {
     static let configuration = CommandConfiguration(
         name: "self",
-        abstract: "Shows the node itself: addresses, health, counters and queues.",
+        abstract: "Shows the node's own addresses, health, counters and queues.",
         discussion: """
             EXAMPLES
               pingctl self
@@ -82,19 +82,19 @@ enum SelfTable {
 struct HealthCommand: TableCommand {
     static let configuration = CommandConfiguration(
         name: "health",
-        abstract: "Shows whether the node is ready: it listens, and has joined its cluster.",
+        abstract: "Shows whether the node is ready: listening, and joined to its cluster.",
         discussion: """
-            A node that was not told to join another is ready as soon as it listens. If the node \
-            is not ready, the exit code is 1.
+            A node with no address to join is ready as soon as it is listening. If the node is not \
+            ready, the exit code is 1.
 
             EXAMPLES
               pingctl health
-              pingctl health --live && echo the process answers
+              pingctl health --live && echo the process responds
               pingctl health --url http://10.0.0.1:8946 --url http://10.0.0.2:8946
             """
     )
 
-    @Flag(help: "Check only that the node runs and responds.")
+    @Flag(help: "Check only that the node is running and responding.")
     var live = false
 
     @OptionGroup(title: "Output")

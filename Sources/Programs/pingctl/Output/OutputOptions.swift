@@ -7,8 +7,8 @@ struct OutputOptions: ParsableArguments {
     @Option(
         name: [.customShort("o"), .customLong("output")],
         help: ArgumentHelp(
-            "Output format. table fits the terminal, wide shows all columns, name shows only "
-                + "names. json is the response as sent, ndjson has one line per item.",
+            "Output format. table fits the terminal, wide shows all columns, and name shows only "
+                + "names. json is the raw response, and ndjson has one line per item.",
             valueName: "format"
         )
     )

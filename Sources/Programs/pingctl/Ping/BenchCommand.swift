@@ -10,14 +10,14 @@ import TextForms
 struct BenchCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "bench",
-        abstract: "Sends many messages through the node, and shows how long they took.",
+        abstract: "Measures the latency and throughput of messages sent through the node.",
         discussion: """
-            Each time runs from the HTTP request to its response, and so includes the delivery to \
-            all recipients. A message counts as sent if all recipients got it; failed messages are \
-            not timed. Ctrl-C ends the command and shows the results so far. The exit code is 0 if \
-            all messages were sent, 2 if some were, and 1 if none was.
+            Latency is measured from the HTTP request to its response, so it includes delivery to \
+            all recipients. A message counts as sent if all recipients received it; failed \
+            messages are not timed. Ctrl-C stops the run and shows the results so far. The exit \
+            code is 0 if all messages were sent, 2 if some were, and 1 if none was.
 
-            The messages are real: they go to the inboxes of the recipients.
+            The messages are real, and end up in the recipients' inboxes.
 
             EXAMPLES
               pingctl bench
@@ -40,16 +40,21 @@ struct BenchCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How many messages to send at the same time, 1 to 16.",
+            "Number of messages to send concurrently, 1 to 16.",
             valueName: "number"
         )
     )
     var concurrency = 4
 
-    @Option(help: ArgumentHelp("Size of each message: bytes, or like 64KiB.", valueName: "number"))
+    @Option(
+        help: ArgumentHelp(
+            "Size of each message, in bytes or with a unit, like 64KiB.",
+            valueName: "number"
+        )
+    )
     var size = SizeArgument(bytes: 24)
 
-    @Flag(help: "Send one UDP packet instead of a stream; it can get lost unnoticed.")
+    @Flag(help: "Send one UDP packet instead of using a stream. It may be lost without notice.")
     var bestEffort = false
 
     @OptionGroup(title: "Output")

@@ -9,19 +9,19 @@ import JSONText
 struct PingCommand: TableCommand {
     static let configuration = CommandConfiguration(
         name: "ping",
-        abstract: "Sends pings through the node, and shows which members respond, and how fast.",
+        abstract: "Pings members through the node, and shows their round-trip times.",
         discussion: """
-            A pingd node answers by itself, so no application sees the ping. Without names, every \
-            other pingd node that is alive or suspect is pinged. The time includes HTTP in both \
-            directions.
+            A pingd node responds to these pings itself, so no application sees them. If you give \
+            no names, every other alive or suspect pingd node is pinged. The times include the \
+            HTTP request and response.
 
-            A member that runs another program is pinged only if you name it. It gets the message \
-            {"key":"ping","value":N}, and must send a pong with N+1. To check such members without \
-            a message, use pingctl reachability.
+            A member that runs other software is pinged only if you give its name. It receives the \
+            message {"key":"ping","value":N}, and must send a pong with N+1. To check such members \
+            without sending them a message, use pingctl reachability.
 
-            Ctrl-C ends the command and shows a summary. The exit code is 0 if every member \
-            responded at least once, 2 if some did, and 1 if none did. With several --url, each of \
-            these nodes pings the others, and each line names the node.
+            Ctrl-C stops the command and shows a summary. The exit code is 0 if every member \
+            responded at least once, 2 if some did, and 1 if none did. If you repeat --url, each \
+            of those nodes pings the others, and each line shows the node.
 
             EXAMPLES
               pingctl ping
@@ -45,7 +45,7 @@ struct PingCommand: TableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Time between two pings, at least 10ms. (default: 1s)",
+            "Interval between pings, at least 10ms. (default: 1s)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -54,7 +54,7 @@ struct PingCommand: TableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How long to wait for a pong before it counts as missing. (default: 2s)",
+            "How long to wait for a pong before it counts as lost. (default: 2s)",
             valueName: "duration"
         ),
         transform: DurationText.positive

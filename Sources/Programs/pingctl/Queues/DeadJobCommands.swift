@@ -7,12 +7,12 @@ import GatewayAPI
 struct DeadJobsCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "dead",
-        abstract: "Shows dead letters: the jobs of a queue that were given up.",
+        abstract: "Shows a queue's dead letters: jobs that will not be retried automatically.",
         discussion: """
-            REASON is attempts or ttl if that has run out, or worker if a worker has refused a \
-            retry. ERROR is the first line of the latest error; pingctl queues show has all of it. \
-            A dead letter is kept until pingctl queues retry gives it back, or queues discard \
-            deletes it.
+            REASON is attempts or ttl if the job reached that limit, or worker if a worker ruled \
+            out a retry. ERROR is the first line of the latest error; pingctl queues show prints \
+            all of it. A dead letter is kept until you requeue it with pingctl queues retry, or \
+            delete it with queues discard.
 
             EXAMPLES
               pingctl queues dead orders
@@ -91,7 +91,7 @@ struct DeadJobsCommand: QueueControlCommand {
 struct RetryJobsCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "retry",
-        abstract: "Gives dead letters back to the workers, with all their attempts and time.",
+        abstract: "Requeues dead letters, and resets their attempts and ttl.",
         discussion: """
             \(DeadJobChoice.help)
 
@@ -119,12 +119,12 @@ struct RetryJobsCommand: QueueControlCommand {
 struct DiscardJobsCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "discard",
-        abstract: "Deletes dead letters of a queue, by their ids or all.",
+        abstract: "Deletes some or all of a queue's dead letters.",
         discussion: """
             \(DeadJobChoice.help)
 
-            If you have typed it with --all as a command of its own, it asks first. Run by a \
-            script or another program, it goes on.
+            With --all, pingctl prompts for confirmation if you run it directly from an \
+            interactive shell. It does not prompt when run by a script or another program.
 
             EXAMPLES
               pingctl queues discard orders 1f0c9a5e3b7d42a80000000001c4e1d2
@@ -154,9 +154,9 @@ struct DeadJobChoice: ParsableArguments {
     }
 
     static let help: String = """
-        With --all, pingctl first says on standard error how many they are. The exit code is 1 if \
-        there is no such dead letter. It is 2 if only some were found, or if a member that may \
-        have more cannot be asked.
+        With --all, pingctl first prints the number of dead letters to standard error. The exit \
+        code is 1 if there is no such dead letter. It is 2 if only some were found, or if a member \
+        that might hold more is unavailable.
         """
 
     @Argument(
@@ -166,7 +166,7 @@ struct DeadJobChoice: ParsableArguments {
     var name: String
 
     @Argument(
-        help: ArgumentHelp("Ids of jobs, as queues dead shows them.", valueName: "id"),
+        help: ArgumentHelp("Ids of jobs, as shown by queues dead.", valueName: "id"),
         transform: JobCells.id
     )
     var ids: [String] = []

@@ -6,6 +6,8 @@ import GatewayAPI
 ///
 /// Call `advance`, and wait in the pool at most until `nextDeadline`. Each kind of request carries
 /// all tokens that are due, and is repeated after a failure. A release carries one error.
+///
+/// A lost lease is reported, and its command continues; its success still finishes the job.
 final class JobLeases {
     typealias Job = LeasedJobsBody.Job
 
@@ -231,7 +233,7 @@ final class JobLeases {
             leases[token] = nil
             guard report == .acknowledge, hasExpired, !lease.isLost else { return }
             return link.console.complain(
-                "job \(lease.id) is done, but its lease had ended, so it may have run twice"
+                "job \(lease.id) is done, but its lease had expired, so it may have run twice"
             )
         }
         leases[token]?.renewedAt = sentAt
@@ -239,8 +241,8 @@ final class JobLeases {
         guard hasExpired else { return }
         leases[token]?.isLost = true
         link.console.complain(
-            "job \(lease.id) has lost its lease, and the command goes on; pingctl queues show "
-                + "tells if it was cancelled, or another worker may run it too"
+            "job \(lease.id) has lost its lease, but the command is still running; unless it was "
+                + "cancelled (see pingctl queues show), another worker may run it too"
         )
     }
 

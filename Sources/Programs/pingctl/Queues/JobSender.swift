@@ -9,7 +9,7 @@ import TextForms
 /// The options of `pingctl send` that make jobs of its messages.
 struct NewJobOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp("Add a job to this queue, see pingctl queues.", valueName: "name"),
+        help: ArgumentHelp("Add a job to this queue; see pingctl queues.", valueName: "name"),
         completion: QueueNames.completion
     )
     var queue: String?
@@ -25,7 +25,7 @@ struct NewJobOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "With 2, fail instead of storing the job on one disk only. (default: 1)",
+            "Set this to 2 to fail instead of storing the job on only one disk. (default: 1)",
             valueName: "1|2"
         )
     )
@@ -33,7 +33,7 @@ struct NewJobOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Text that the job carries beside its payload; repeatable, at most 16 with 64 KiB.",
+            "Metadata to attach to the job; repeatable, up to 16 attributes and 64 KiB.",
             valueName: "name=text"
         )
     )
@@ -137,7 +137,7 @@ struct JobSender {
     /// Says that jobs have one copy; `subject` names them.
     static func warning(about subject: String) -> String {
         "only one disk has \(subject), until a second member with --data-dir can be reached; "
-            + "--min-copies 2 refuses that"
+            + "--min-copies 2 makes this an error"
     }
 
     /// Adds one job, and shows its id.

@@ -13,8 +13,8 @@ struct WorkerOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Take the jobs of this queue, see pingctl queues; repeatable up to \(queueLimit) "
-                + "times, the most urgent first.",
+            "Take jobs from this queue; see pingctl queues. Repeat it for up to \(queueLimit) "
+                + "queues, highest priority first.",
             valueName: "name"
         ),
         completion: QueueNames.completion
@@ -23,7 +23,8 @@ struct WorkerOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Commands that run at once, 1 to \(parallelLimit); also for messages. (default: 1)",
+            "Number of commands to run concurrently, for jobs or messages, 1 to \(parallelLimit). "
+                + "(default: 1)",
             valueName: "number"
         )
     )
@@ -31,7 +32,7 @@ struct WorkerOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Kill a command after this time; its attempt has then failed. (default: never)",
+            "Kill a command after this time, and count the attempt as failed. (default: never)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -40,8 +41,7 @@ struct WorkerOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Exit codes of the command that make its job a dead letter at once, such as 65,78; "
-                + "repeatable.",
+            "Exit codes that immediately make the job a dead letter, such as 65,78; repeatable.",
             valueName: "codes"
         )
     )
@@ -170,7 +170,7 @@ final class JobSource: WorkSource {
         let count: Int = feed.leases.reduce(0) { $0 + $1.count }
         guard count > 0 else { return }
         session.console.complain(
-            "finishing \(quantity(count, "job")); a second signal stops at once"
+            "finishing \(quantity(count, "job")); a second signal stops immediately"
         )
     }
 

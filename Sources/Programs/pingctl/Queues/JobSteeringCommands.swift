@@ -8,9 +8,9 @@ import JSONText
 struct CancelJobsCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "cancel",
-        abstract: "Deletes jobs by their ids, in whatever state they are.",
+        abstract: "Deletes jobs by id, whatever their state.",
         discussion: """
-            The command of a running job is not stopped, but the job is not tried again.
+            The command of a running job is not stopped, but the job is not retried.
 
             \(JobChoice.help)
 
@@ -41,9 +41,9 @@ struct CancelJobsCommand: QueueControlCommand {
 struct RunJobsCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "run",
-        abstract: "Ends the delay of jobs, or their pause after a failure.",
+        abstract: "Makes delayed jobs due now, skipping their delay or back-off.",
         discussion: """
-            The next free worker gets such a job. For dead letters, use pingctl queues retry.
+            The next free worker takes the job. For dead letters, use pingctl queues retry.
 
             \(JobChoice.help)
 
@@ -72,10 +72,10 @@ struct RunJobsCommand: QueueControlCommand {
 struct FreeJobsCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "free",
-        abstract: "Ends the leases of running jobs, as those of a dead worker.",
+        abstract: "Releases the leases of running jobs, for example after a worker crashed.",
         discussion: """
-            The next free worker gets such a job; after its last attempt, it becomes a dead \
-            letter. If its worker lives after all, the job runs twice.
+            The next free worker takes the job, unless that was its last attempt, in which case it \
+            becomes a dead letter. If the original worker is still alive, the job runs twice.
 
             \(JobChoice.help)
 
@@ -90,14 +90,14 @@ struct FreeJobsCommand: QueueControlCommand {
     var queue: QueueArgument
 
     @Argument(
-        help: ArgumentHelp("Ids of jobs, as queues jobs shows them.", valueName: "id"),
+        help: ArgumentHelp("Ids of jobs, as shown by queues jobs.", valueName: "id"),
         transform: JobCells.id
     )
     var ids: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "All jobs of this worker; over SQS, that is the name of its node.",
+            "Release all jobs of this worker. For an SQS worker, give the name of its node.",
             valueName: "name"
         )
     )
@@ -139,14 +139,14 @@ struct FreeJobsCommand: QueueControlCommand {
 struct JobChoice: ParsableArguments {
     static let help: String = """
         The exit code is 1 if there is no such job. It is 2 if only some were found, or if a \
-        member that may have one cannot be asked.
+        member that might hold one is unavailable.
         """
 
     @OptionGroup
     var queue: QueueArgument
 
     @Argument(
-        help: ArgumentHelp("Ids of jobs, as queues jobs shows them.", valueName: "id"),
+        help: ArgumentHelp("Ids of jobs, as shown by queues jobs.", valueName: "id"),
         transform: JobCells.id
     )
     var ids: [String]
@@ -196,12 +196,13 @@ struct PurgeQueueCommand: QueueControlCommand {
         name: "purge",
         abstract: "Deletes the waiting, delayed and running jobs of a queue.",
         discussion: """
-            pingctl first says on standard error how many they are. If you have typed it as a \
-            command of its own, it asks. Run by a script or another program, it goes on. Jobs that \
-            are added before you answer are deleted too; later ones stay.
+            pingctl first prints the number of jobs to standard error. It prompts for confirmation \
+            if you run it directly from an interactive shell, but not when run by a script or \
+            another program. Jobs that are added before you confirm are deleted too; later ones \
+            are kept.
 
-            Dead letters, damaged jobs and settings stay, and the commands of running jobs are not \
-            stopped. The exit code is 2 if a member that may have more jobs cannot be asked.
+            Dead letters, damaged jobs and settings are kept, and the commands of running jobs are \
+            not stopped. The exit code is 2 if a member that might hold more jobs is unavailable.
 
             EXAMPLES
               pingctl queues purge orders --dry-run

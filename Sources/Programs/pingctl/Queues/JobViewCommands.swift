@@ -15,12 +15,12 @@ struct ListJobsCommand: QueueControlCommand {
         name: "jobs",
         abstract: "Shows the jobs of a queue that are running, waiting, delayed or damaged.",
         discussion: """
-            ATTEMPTS are those made and those allowed. AGE counts from when the job was added. \
-            NOW is the worker of a running job and for how long it has run, or when a delayed job \
-            is due. ERROR is the first line of the latest error; pingctl queues show has all of it.
+            ATTEMPTS shows the attempts made and allowed. AGE is the time since the job was added. \
+            NOW shows a running job's worker and run time, or when a delayed job is due. ERROR is \
+            the first line of the latest error; pingctl queues show prints all of it.
 
-            A job that changes its state meanwhile may be missing, or listed twice. The exit code \
-            is 2 if a member that may have more jobs cannot be asked.
+            A job that changes state during the listing may be missing, or listed twice. The exit \
+            code is 2 if a member that might hold more jobs is unavailable.
 
             EXAMPLES
               pingctl queues jobs orders --limit 20
@@ -129,8 +129,8 @@ struct ShowJobCommand: QueueControlCommand {
         name: "show",
         abstract: "Shows one job or dead letter, with the errors of its last attempts.",
         discussion: """
-            The exit code is 1 if the queue has no such job, and 75 if a member that may have it \
-            cannot be asked.
+            The exit code is 1 if the queue has no such job, and 75 if a member that might hold it \
+            is unavailable.
 
             EXAMPLES
               pingctl queues show orders 1f0c9a5e3b7d42a80000000001c4e1d2
@@ -141,7 +141,7 @@ struct ShowJobCommand: QueueControlCommand {
     var queue: QueueArgument
 
     @Argument(
-        help: ArgumentHelp("Id of the job, as queues jobs shows it.", valueName: "id"),
+        help: ArgumentHelp("Id of the job, as shown by queues jobs.", valueName: "id"),
         transform: JobCells.id
     )
     var id: String
@@ -152,7 +152,7 @@ struct ShowJobCommand: QueueControlCommand {
     @OptionGroup(title: "Connection")
     var connection: ConnectionOptions
 
-    var doubt: String { "the job may have come further" }
+    var doubt: String { "the job's state may be out of date" }
 
     func validate() throws {
         // Another word could change the path of the request.

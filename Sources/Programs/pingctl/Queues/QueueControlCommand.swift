@@ -66,8 +66,8 @@ final class QueueAnswers {
         // The node does not tell which of these holds.
         let state: String =
             missing.count == 1
-            ? "is away, does not answer or is moving jobs"
-            : "are away, do not answer or are moving jobs"
+            ? "is down, not responding or moving jobs"
+            : "are down, not responding or moving jobs"
         console.complain(
             "\(doubt): \(notKnown.joined(separator: ", ")) \(state); see pingctl status"
         )

@@ -77,8 +77,8 @@ struct QueueLink {
         queues.report(to: console)
         guard found.isPaused, found.waiting > 0 else { return !queues.isComplete }
         console.complain(
-            "the queue \(queue) is paused with \(quantity(found.waiting, "waiting job")); to go "
-                + "on, use pingctl queues unpause \(queue)"
+            "the queue \(queue) is paused with \(quantity(found.waiting, "waiting job")); to "
+                + "continue, use pingctl queues unpause \(queue)"
         )
         return true
     }

@@ -17,9 +17,8 @@ struct QueueSettingsCommand: QueueControlCommand {
         name: "settings",
         abstract: "Shows or changes the defaults of a queue.",
         discussion: """
-            A queue needs no settings. They count where pingctl send, pingctl consume or a \
-            request gives no value of its own. Jobs that were added before a change keep their \
-            delay, ttl, attempts and back-off.
+            Settings are optional. They apply when pingctl send, pingctl consume or an API request \
+            does not specify a value. Existing jobs keep their delay, ttl, attempts and back-off.
 
             EXAMPLES
               pingctl queues settings orders
@@ -114,10 +113,11 @@ struct QueueSettingsCommand: QueueControlCommand {
 struct PauseQueueCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "pause",
-        abstract: "Lets a queue hand out no job, until pingctl queues unpause.",
+        abstract: "Stops a queue from handing out jobs, until pingctl queues unpause.",
         discussion: """
-            Running jobs go on, and programs can still add jobs. Their ttl goes on counting. The \
-            exit code is 2 if a member that may still hand out jobs cannot be asked.
+            Running jobs continue, and applications can still add jobs. A job's ttl keeps running \
+            during the pause. The exit code is 2 if a member that might still hand out jobs is \
+            unavailable.
 
             EXAMPLES
               pingctl queues pause orders
@@ -147,7 +147,7 @@ struct PauseQueueCommand: QueueControlCommand {
 struct UnpauseQueueCommand: QueueControlCommand {
     static let configuration = CommandConfiguration(
         name: "unpause",
-        abstract: "Lets a paused queue hand out its jobs again.",
+        abstract: "Lets a paused queue hand out jobs again.",
         discussion: """
             EXAMPLES
               pingctl queues unpause orders

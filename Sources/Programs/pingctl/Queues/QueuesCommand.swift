@@ -7,11 +7,11 @@ import GatewayAPI
 struct QueuesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         name: "queues",
-        abstract: "Shows and steers the job queues of the cluster, and their jobs.",
+        abstract: "Shows and manages the cluster's job queues and their jobs.",
         discussion: """
-            pingctl send --queue adds jobs, and pingctl consume --queue does them, through any \
-            node. A queue exists while it has jobs, workers or settings. Two members with pingd \
-            --data-dir store it.
+            Add jobs with pingctl send --queue, and run them with pingctl consume --queue, through \
+            any node. A queue exists as long as it has jobs, workers or settings. It is replicated \
+            on two members that have pingd --data-dir.
 
             EXAMPLES
               pingctl queues
@@ -42,13 +42,14 @@ struct ListQueuesCommand: QueueControlCommand {
         name: "list",
         abstract: "Shows the jobs, workers and holders of all queues, or of one.",
         discussion: """
-            WAITING counts the jobs that a worker could have now, and OLDEST is how long the \
-            first of them has waited. DELAYED includes the pauses after failures. DEAD counts the \
-            jobs that were given up. HOLDERS store the queue; the first serves it.
+            WAITING counts the jobs that are ready to run, and OLDEST is how long the first of \
+            them has waited. DELAYED includes jobs in back-off after a failure. DEAD counts dead \
+            letters. HOLDERS are the members that store the queue; the first one serves it.
 
-            Standard error says when a queue is paused, why its jobs fail, and when they are \
-            damaged or on one disk only. It also names members that may have more jobs and cannot \
-            be asked; the exit code is then 2.
+            Notes on standard error report paused queues, why jobs are failing, and jobs that are \
+            damaged or on only one disk. They also list unavailable members that might hold more \
+            jobs; the exit code is then 2, or 75 if there is nothing to show. You can omit the \
+            word list unless the queue has the same name as a subcommand.
 
             EXAMPLES
               pingctl queues list
@@ -96,7 +97,7 @@ struct ListQueuesCommand: QueueControlCommand {
         let name: String = queue.name
         var notes: [String] = []
         if queue.isPaused {
-            notes.append("\(name) is paused; to go on, use pingctl queues unpause \(name)")
+            notes.append("\(name) is paused; to continue, use pingctl queues unpause \(name)")
         }
         if queue.onOneDisk > 0 {
             let jobs: String = quantity(queue.onOneDisk, "job")
@@ -151,11 +152,12 @@ struct DrainQueuesCommand: NodeCommand {
         name: "drain",
         abstract: "Hands the jobs on this node's disk over to other members.",
         discussion: """
-            Use it before you take a disk away. The node holds no queue until pingctl queues \
-            resume or its restart. Programs still add and take jobs through it.
+            Run this before you remove a disk. The node then stores no queues until you run \
+            pingctl queues resume or restart it. Applications can still add and take jobs through \
+            it.
 
-            --timeout is the time for handing over (here 30s). If jobs are left that no other \
-            member has, the exit code is 2.
+            --timeout limits the handover (30s by default). If jobs remain that no other member \
+            has, the exit code is 2.
 
             EXAMPLES
               pingctl queues drain
@@ -202,8 +204,8 @@ struct ResumeQueuesCommand: NodeCommand {
         name: "resume",
         abstract: "Lets the node hold queues again after a drain.",
         discussion: """
-            The exit code is 1 if the node cannot hold queues, as without pingd --data-dir. To \
-            end the pause of a queue, use pingctl queues unpause.
+            The exit code is 1 if the node cannot hold queues, for example without pingd \
+            --data-dir. To restart a paused queue, use pingctl queues unpause.
 
             EXAMPLES
               pingctl queues resume

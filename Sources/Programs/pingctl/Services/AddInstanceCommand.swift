@@ -10,12 +10,13 @@ struct AddInstanceCommand: NodeCommand {
         name: "add",
         abstract: "Registers an application as an instance, and waits until it is healthy.",
         discussion: """
-            pingd must allow the address with --service-register, and keeps the instance over a \
-            restart only with --data-dir. Adding it again renews --ttl and sets all options anew.
+            pingd must allow the address with --service-register. The instance survives a restart \
+            of pingd only with --data-dir. Adding it again renews --ttl and replaces all options.
 
-            With --replace, the exit code 0 means that the older instances have drained, so you \
-            can stop them. A new instance that is not healthy after --wait replaces nothing and is \
-            removed, with exit code 1. In other cases it stays, and the exit code is 2.
+            With --replace, exit code 0 means that the older instances have drained, so you can \
+            stop them. If the new instance is not healthy after --wait, it is removed, the older \
+            ones stay in service, and the exit code is 1. In other cases where the wait times out, \
+            the instance stays registered, and the exit code is 2.
 
             EXAMPLES
               pingctl services add api http://127.0.0.1:3000 --check /healthz
@@ -28,7 +29,7 @@ struct AddInstanceCommand: NodeCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "Name of the service, or NAME/ID. The default id is made of the address.",
+            "Name of the service, or NAME/ID. The default id is derived from the address.",
             valueName: "service"
         )
     )
@@ -38,7 +39,10 @@ struct AddInstanceCommand: NodeCommand {
     var address: String
 
     @Option(
-        help: ArgumentHelp("The file that a folder serves for pages it lacks.", valueName: "path")
+        help: ArgumentHelp(
+            "For a folder, the file to serve when a page is not found.",
+            valueName: "path"
+        )
     )
     var fallback: String?
 
@@ -53,7 +57,8 @@ struct AddInstanceCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How long to wait for a good check and the drain; 0s means not at all. (default: 1m)",
+            "How long to wait for a passing health check and the drain; 0s skips the wait. "
+                + "(default: 1m)",
             valueName: "duration"
         ),
         transform: DurationText.zeroOrMore
@@ -157,8 +162,8 @@ struct RemoveInstanceCommand: NodeCommand {
         name: "remove",
         abstract: "Drains a registered instance of the node, and removes it.",
         discussion: """
-            If requests are still open after --wait, the exit code is 2. pingctl run registers its \
-            instance again, so stop that process instead.
+            If requests are still in flight after --wait, the exit code is 2. pingctl run would \
+            register its instance again, so stop that process instead.
 
             EXAMPLES
               pingctl services remove api/canary
@@ -170,7 +175,7 @@ struct RemoveInstanceCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How long to wait for open requests. (default: 30s)",
+            "How long to wait for in-flight requests. (default: 30s)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -179,7 +184,7 @@ struct RemoveInstanceCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "End WebSockets and event streams after this time. (default: 15s)",
+            "Close WebSockets and event streams after this time. (default: 15s)",
             valueName: "duration"
         ),
         transform: DurationText.positive

@@ -8,11 +8,11 @@ import TextForms
 struct DrainCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "drain",
-        abstract: "Takes the node's instances of a service out, and waits for open requests.",
+        abstract: "Takes the node's instances of a service out of rotation, and drains them.",
         discussion: """
-            The instance stays out until pingctl services resume, or until pingd restarts. If \
-            requests are still open after --wait, the exit code is 2. Forwarded TCP connections \
-            are reset at that time, unless --end-streams gives another.
+            The instances get no new requests until you run pingctl services resume, or pingd \
+            restarts. If requests are still in flight after --wait, the exit code is 2. Forwarded \
+            TCP connections are reset at that point, unless --end-streams sets a different time.
 
             EXAMPLES
               pingctl services drain api
@@ -28,19 +28,19 @@ struct DrainCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How long to wait for open requests. (default: 30s)",
+            "How long to wait for in-flight requests. (default: 30s)",
             valueName: "duration"
         ),
         transform: DurationText.positive
     )
     var wait: Duration = .seconds(30)
 
-    @Flag(help: "Stay out also after a restart of pingd, which needs --data-dir for that.")
+    @Flag(help: "Stay drained after pingd restarts. Needs pingd --data-dir.")
     var persist: Bool = false
 
     @Option(
         help: ArgumentHelp(
-            "End WebSockets and event streams after this time. (default: never)",
+            "Close WebSockets and event streams after this time. (default: never)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -74,10 +74,10 @@ struct DrainCommand: NodeCommand {
 struct ResumeCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "resume",
-        abstract: "Puts the node's instances of a service back, and waits until they are healthy.",
+        abstract: "Puts drained instances back into rotation, and waits until they are healthy.",
         discussion: """
-            The instance gets requests as soon as it passes its check. If it is not healthy after \
-            --wait, it stays resumed, and the exit code is 2.
+            An instance receives requests as soon as it passes its health check. If it is not \
+            healthy after --wait, it stays resumed, and the exit code is 2.
 
             EXAMPLES
               pingctl services resume api
@@ -92,7 +92,7 @@ struct ResumeCommand: NodeCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How long to wait for a good check. (default: 30s)",
+            "How long to wait for a passing health check. (default: 30s)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -147,17 +147,18 @@ extension NodeClient {
 struct RetireServiceCommand: NodeCommand {
     static let configuration = CommandConfiguration(
         name: "retire",
-        abstract: "Says that a crashed or stopped service is no longer needed, and ends its sites.",
+        abstract: "Marks a crashed or stopped service as no longer needed, and removes its sites.",
         discussion: """
-            A node misses a service whose instance has crashed there, or was stopped by SIGTERM \
-            to pingctl run. This ends those findings at the node that you ask.
+            A node reports a service as missing if its instance there crashed, or was stopped by \
+            sending SIGTERM to pingctl run. This command clears those findings on the node that \
+            you run it against.
 
-            All gateways also stop serving the hostnames that the service has announced with \
-            --publish, except those that an instance still announces. A site in a gateway's \
-            settings, or a forward, still expects its service.
+            All gateways also stop serving the hostnames that the service announced with \
+            --publish, except those that an instance still announces. A forward, or a site in a \
+            gateway's settings, still expects its service.
 
-            The exit code is 1 if there was nothing to retire, and 2 if a gateway that did not \
-            reply may still serve a hostname.
+            The exit code is 1 if there was nothing to retire, and 2 if a gateway did not respond \
+            and may still serve a hostname.
 
             EXAMPLES
               pingctl services retire api
@@ -187,7 +188,7 @@ struct RetireServiceCommand: NodeCommand {
             for: RetirementBody.self,
             waiting: .seconds(4)
         )
-        let ended: String = answer.body.hostnames.map { ", and has given up \($0.inWords)" } ?? ""
+        let ended: String = answer.body.hostnames.map { ", and has released \($0.inWords)" } ?? ""
         session.show(answer.bytes) { answer.body.retired ? "\(name) is retired\(ended)\n" : "" }
         if let silent = answer.body.notKnown {
             session.console.complain(

@@ -8,14 +8,14 @@ import TextForms
 
 /// Describes an instance to its node, for `pingctl run` and `pingctl services add`.
 struct InstanceOptions: ParsableArguments {
-    @Flag(help: "Once it is healthy, drain the node's older instances of the service.")
+    @Flag(help: "Once the instance is healthy, drain the node's older instances of the service.")
     var replace: Bool = false
 
     @Option(
         name: .customLong("publish"),
         help: ArgumentHelp(
-            "Have the gateways serve it under this hostname, until pingctl services retire; "
-                + "repeatable. Their public-domain must allow it.",
+            "Have the gateways serve the service under this hostname, until pingctl services "
+                + "retire; repeatable. Their --public-domain must allow it.",
             valueName: "host"
         )
     )
@@ -23,7 +23,7 @@ struct InstanceOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Its share of the requests, relative to other instances; 1 to 10000. (default: 100)",
+            "Share of requests relative to other instances, 1 to 10000. (default: 100)",
             valueName: "number"
         )
     )
@@ -31,18 +31,24 @@ struct InstanceOptions: ParsableArguments {
 
     @Option(
         name: [.customLong("tag"), .customLong("tags")],
-        help: ArgumentHelp("A label, such as its version; repeatable.", valueName: "text")
+        help: ArgumentHelp(
+            "Tag for the instance, such as its version; repeatable.",
+            valueName: "text"
+        )
     )
     var tagLists: [String] = []
 
     @Option(
-        help: ArgumentHelp("The most connections that the node opens to it.", valueName: "number")
+        help: ArgumentHelp(
+            "Maximum number of connections from the node to the instance.",
+            valueName: "number"
+        )
     )
     var connections: Int?
 
     @Option(
         help: ArgumentHelp(
-            "In a drain, end WebSockets and event streams after this time. (default: 15s)",
+            "When draining, close WebSockets and event streams after this time. (default: 15s)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -51,7 +57,7 @@ struct InstanceOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Path or URL that the node checks. Without it, GET / must get a status below 500 once.",
+            "Path or URL for health checks. Without it, GET / must return a status below 500 once.",
             valueName: "path"
         )
     )
@@ -59,27 +65,28 @@ struct InstanceOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Host header of the check. (default: a published name)",
+            "Host header for health checks. (default: a published hostname)",
             valueName: "host"
         )
     )
     var checkHost: String?
 
     @Option(
-        help: ArgumentHelp("How long a check may take. (default: 2s)", valueName: "duration"),
+        help: ArgumentHelp("Timeout for each health check. (default: 2s)", valueName: "duration"),
         transform: DurationText.positive
     )
     var checkTimeout: Duration?
 
     @Option(
-        help: ArgumentHelp("Time between checks. (default: 1s)", valueName: "duration"),
+        help: ArgumentHelp("Interval between health checks. (default: 1s)", valueName: "duration"),
         transform: DurationText.positive
     )
     var checkInterval: Duration?
 
     @Option(
         help: ArgumentHelp(
-            "Statuses that pass the check, such as 200-299,401. (default: all below 400)",
+            "Status codes that pass the health check, such as 200-299,401. (default: all below "
+                + "400)",
             valueName: "list"
         )
     )
@@ -216,5 +223,7 @@ extension OwnInstanceBody {
     var isServing: Bool { instance.health == "healthy" && nextTarget == nil }
 
     /// Why the instance does not serve, as a sentence of the node.
-    var failureReason: String { checkFailure ?? instance.reason ?? "No check has ended yet." }
+    var failureReason: String {
+        checkFailure ?? instance.reason ?? "No health check has finished yet."
+    }
 }

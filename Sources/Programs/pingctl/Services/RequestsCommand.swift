@@ -10,10 +10,10 @@ struct RequestsCommand: NodeCommand {
         name: "requests",
         abstract: "Lists the failed and slow requests of all gateways.",
         discussion: """
-            Each gateway keeps up to 1,000 of them in memory, without an access log. A flood of \
-            one error displaces only its own kind. With both --failed and --slower, a request is \
-            listed if it is either. The oldest is listed first. The exit code is 2 if a gateway \
-            has not replied.
+            Each gateway keeps up to 1,000 such requests in memory, so you need no access log. A \
+            flood of one error evicts only requests of the same kind. With both --failed and \
+            --slower, a request is listed if it matches either. The oldest is listed first. The \
+            exit code is 2 if a gateway did not respond.
 
             EXAMPLES
               pingctl requests --failed --slower 1s --since 1h
@@ -22,12 +22,12 @@ struct RequestsCommand: NodeCommand {
             """
     )
 
-    @Flag(help: "The requests that got 4xx or 5xx, were abandoned, or were redirected in a loop.")
+    @Flag(help: "Show requests that returned 4xx or 5xx, were abandoned, or hit a redirect loop.")
     var failed: Bool = false
 
     @Option(
         help: ArgumentHelp(
-            "The requests whose response took this long to begin; at least 500ms.",
+            "Show requests whose time to first byte was at least this long; 500ms or more.",
             valueName: "duration"
         )
     )

@@ -11,24 +11,31 @@ import TextForms
 struct RunInstanceCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         name: "run",
-        abstract: "Runs a command as an instance of a service, and drains it before it stops.",
+        abstract: "Runs a command as an instance of a service, and drains it before stopping it.",
         discussion: """
-            The command must listen on the port in the variable PORT, which also replaces {port} \
-            in its arguments. pingctl keeps it registered, also if the node starts later or \
-            restarts. pingd must allow that with --service-register. If that gives the service \
-            its own ports, name them with --port.
+            The command must listen on the port in the environment variable PORT, which also \
+            replaces {port} in its arguments and in --check. PINGCTL_INSTANCE contains the \
+            instance's NAME/ID. pingctl keeps the instance registered, even if the node starts \
+            later or restarts. pingd must allow the registration with --service-register. If that \
+            setting assigns ports to the service, pass them with --port. If the API requires a \
+            token, it needs deploy=NAME, or both read and operate.
 
-            With --replace, the node's older instances drain once this one is healthy, and their \
-            pingctl run ends with exit code 0. A command that is not healthy after --wait replaces \
-            nothing and is stopped; the exit code is 1. A systemd unit with Type=notify has \
-            started once the command is healthy.
+            With --replace, the node's older instances are drained once this one is healthy, and \
+            their pingctl run exits with 0. If the command is not healthy after --wait, it is \
+            stopped without replacing anything, and the exit code is 1. A systemd unit with \
+            Type=notify counts as started once the command is healthy. Instances from pingd's \
+            settings are drained but not removed, so delete them there: without --data-dir, they \
+            receive requests again when pingd restarts.
 
-            Do not use --replace where systemd or Docker restarts pingctl: each restart would \
-            replace the other versions, newer ones too. Start the new version without it, and then \
-            stop the old one.
+            Do not use --replace if systemd or Docker restarts pingctl, because each restart would \
+            replace the other versions, even newer ones. Instead, start the new version without \
+            it, and then stop the old one.
 
-            Ctrl-C or SIGTERM drains the instance, and then sends the command SIGTERM. A second \
-            one kills it at once. The exit code is the command's, or 0 if that SIGTERM ended it.
+            On Ctrl-C, SIGTERM or SIGHUP, pingctl drains the instance, and then sends SIGTERM to \
+            the command. A second signal kills the command immediately. pingctl exits with the \
+            command's exit code (128 + N if signal N killed it), or with 0 if that SIGTERM \
+            terminated it. After SIGTERM, pingd expects the instance to return; to remove a \
+            service permanently, also run pingctl services retire NAME.
 
             EXAMPLES
               pingctl run --service api -- gunicorn --bind 127.0.0.1:{port} app:app
@@ -54,20 +61,20 @@ struct RunInstanceCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Port of the command, or a range like 20000-20999 to take a free one from. "
-                + "(default: any free one)",
+            "Port for the command, or a range like 20000-20999 to pick a free one from. (default: "
+                + "any free port)",
             valueName: "number"
         ),
         transform: Self.ports
     )
     var port: ClosedRange<UInt16>?
 
-    @Option(help: "What the command speaks: http, https or tcp.")
+    @Option(help: "Protocol that the command speaks: http, https or tcp.")
     var scheme: String = "http"
 
     @Option(
         help: ArgumentHelp(
-            "How long to wait for a good check. (default: 1m)",
+            "How long to wait for a passing health check. (default: 1m)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -76,7 +83,7 @@ struct RunInstanceCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How long to wait for open requests before SIGTERM, up to 1m. (default: 30s)",
+            "How long to wait for in-flight requests before SIGTERM, up to 1m. (default: 30s)",
             valueName: "duration"
         ),
         transform: DurationText.positive
@@ -158,8 +165,8 @@ struct RunInstanceCommand: ClientCommand {
             manager?.notify(["READY=1"])
             guard address.isLoopback, Self.listensEverywhere(at: address.port) else { return }
             session.console.complain(
-                "\(command[0]) listens on all addresses, so other machines reach it past pingd; "
-                    + "bind it to \(address.host) and {port}"
+                "\(command[0]) listens on all addresses, so other machines can bypass pingd; bind "
+                    + "it to \(address.host) and {port}"
             )
         }
         if case .replaced = reason {

@@ -9,9 +9,9 @@ import TextForms
 struct ServicesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         name: "services",
-        abstract: "Shows the services of the cluster, and changes the instances of a node.",
+        abstract: "Shows the cluster's services, and manages a node's instances.",
         discussion: """
-            A member has a service if its pingd has --service NAME=ADDRESS, or if an instance \
+            A member provides a service if its pingd has --service NAME=ADDRESS, or if an instance \
             was registered there with pingctl services add or pingctl run.
 
             EXAMPLES
@@ -35,14 +35,14 @@ struct ListServicesCommand: NodeCommand {
         name: "list",
         abstract: "Shows the instances of all services, or of one.",
         discussion: """
-            ADDRESS is where other machines reach the application without the proxy. If you name \
-            a service and it has no healthy instance, the exit code is 1. INSTANCE, WEIGHT, TAGS \
-            and NOTE appear if an instance has any of them, and with -o wide.
+            ADDRESS is where other machines can reach the application directly. INSTANCE, WEIGHT, \
+            TAGS and NOTE appear if any instance has them, or with -o wide. If you specify a \
+            service that has no healthy instance, the exit code is 1.
 
-            RATE, ERRORS and P99 appear if there were requests in the last minute. They are the \
-            sum over all members that relay requests; ? means not known. P99 is the time within \
-            which 99% of the responses began. 4XX appears if an instance answers a fifth of its \
-            requests so, and with -o wide.
+            RATE, ERRORS and P99 appear if there were requests in the last minute. They cover all \
+            members that proxy requests; ? means unknown. P99 is the 99th percentile of the time \
+            to first byte. 4XX appears if at least 20% of an instance's responses are 4xx, or with \
+            -o wide.
 
             EXAMPLES
               pingctl services list

@@ -7,15 +7,15 @@ import Glibc
 /// The options of a command that says beforehand which messages it deletes or repeats.
 struct ConsequenceOptions: ParsableArguments {
     static let help: String = """
-        pingctl first says on standard error what becomes of the messages. If you have typed it as \
-        a command of its own, it asks before any is lost or repeated. Run by a script or another \
-        program, it goes on.
+        pingctl first reports on standard error what will happen to the messages. If any would be \
+        lost or redelivered, it prompts for confirmation when you run it directly from an \
+        interactive shell. It does not prompt when run by a script or another program.
         """
 
-    @Flag(help: "Do not ask for confirmation.")
+    @Flag(help: "Do not prompt for confirmation.")
     var yes: Bool = false
 
-    @Flag(help: "Only say what would become of the messages or jobs.")
+    @Flag(help: "Only show what would happen to the messages or jobs.")
     var dryRun: Bool = false
 
     /// Says the consequences, and returns the exit status if the command must not go on.

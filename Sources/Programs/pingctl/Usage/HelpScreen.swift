@@ -7,26 +7,27 @@ enum HelpScreen {
 
     /// The answer to `pingctl -h`: the commands of daily work, on a terminal of 80 by 24.
     static let short: String = """
-        Shows and steers a pingd cluster, through the node at 127.0.0.1:8946 or --url.
+        Manages a pingd cluster through the node at 127.0.0.1:8946, or at --url.
 
-        See the cluster
+        Inspect the cluster
           pingctl status                          Problems, and what to do about them
           pingctl members                         Who is alive, dead or has left
           pingctl history --since 1h              What has changed, and why
-          pingctl doctor                          Test the links between the members
+          pingctl doctor                          Test the links between members
+        Message other hosts
+          pingctl send --to web2 hello            Send a message
+          pingctl messages                        What this node has received
+          pingctl event deploy v1.2               Send an event to all members
+          pingctl events                          Follow members, messages and events
         Serve sites
-          pingctl services                        Healthy instances, rates and errors
+          pingctl services                        Instance health, request rates, errors
           pingctl requests --failed               Which requests have failed, and why
           pingctl run --service api -- <command>  Run or deploy an instance
           pingctl certificates                    The certificate of each site
-        Have work done
+        Run jobs
           pingctl send --queue orders 17          Add a job to a queue
-          pingctl queues                          What waits, runs and has failed
+          pingctl queues                          Waiting, running and failed jobs
           pingctl consume --queue orders -- cat   Run a command for each job
-        Tell other members
-          pingctl send --to web2 hello            Send a message
-          pingctl messages                        What this node has received
-          pingctl events                          Follow members and messages live
 
         All commands: pingctl help. Options and examples: pingctl help <command>.
         """

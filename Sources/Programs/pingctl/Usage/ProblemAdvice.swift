@@ -6,8 +6,8 @@ import GatewayAPI
 enum ProblemAdvice {
     /// By the codes of docs/reference/errors.md.
     private static let steps = [
-        "application-failed": "check the application beside that member",
-        "bad-upstream-answer": "check the application beside that member",
+        "application-failed": "check the application on that member's host",
+        "bad-upstream-answer": "check the application on that member's host",
         "batch-too-large": "send to fewer members",
         "body-too-large": "send less data",
         "broken-answer": "read the log of that member",
@@ -68,7 +68,7 @@ enum ProblemAdvice {
         "unknown-method": "serve it there with pingctl rpc serve",
         "unknown-service": "see pingctl services",
         "unreachable": "see pingctl doctor",
-        "upstream-unreachable": "check the application beside that member",
+        "upstream-unreachable": "check the application on that member's host",
         "uri-too-long": "send less data",
     ]
     /// Codes of requests that another one held up.

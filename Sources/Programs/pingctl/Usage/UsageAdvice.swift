@@ -7,7 +7,7 @@ import TextForms
 struct UsageAdvice {
     /// What to do instead of commands that serf, consul and kubectl have.
     private static let forCommands: [String: String] = [
-        "agent": "the node is another program, see pingd --help",
+        "agent": "to run a node, use pingd; see pingd --help",
         "deploy": "to start a new version of a service, use pingctl run --replace",
         "exec": "to run a command on other members, serve it there with pingctl rpc serve",
         "force-leave": "use pingctl forget",
@@ -20,8 +20,8 @@ struct UsageAdvice {
         "nodes": "use pingctl members",
         "reload": "to reload the settings, use systemctl reload pingd",
         "sites": "pingctl status lists the sites",
-        "start": "the node is another program, see pingd --help",
-        "stop": "use systemctl stop pingd; pingctl leave retires the host for good",
+        "start": "to run a node, use pingd; see pingd --help",
+        "stop": "use systemctl stop pingd; pingctl leave removes the host permanently",
         "tags": "use pingctl meta",
         "validate": "to check the settings, use pingd --check-config",
         "version": "use pingctl --version, or pingctl self for the node's",

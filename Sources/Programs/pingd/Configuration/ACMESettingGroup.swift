@@ -16,29 +16,32 @@ enum ACMESettingGroup: SettingGroup {
     static let settings: [Setting] = [
         Setting("public-acme", \.acme.email, .optional(.value("email", email))).reloadable
             .help(
-                "Get and renew a certificate for each published or redirected host that has none "
-                    + "in --public-cert. With this you agree to the CA's terms. Needs "
-                    + "--data-dir, and port 80."
+                "Obtain and renew a certificate for each published or redirected host that has "
+                    + "none in --public-cert. Setting this accepts the CA's terms of service. "
+                    + "Needs --data-dir and port 80."
             ),
         Setting("public-acme-directory", \.acme.directory, .optional(.value("url", directory)))
             .reloadable
             .help(
-                "The CA's directory, or staging for the trials of Let's Encrypt. Trusted "
-                    + "certificates stay in service during a trial. (default: Let's Encrypt)"
+                "URL of the CA's ACME directory, or staging to test against Let's Encrypt. Trusted "
+                    + "certificates stay in use during a test. (default: Let's Encrypt)"
             ),
         Setting("public-acme-ca", \.acme.authorities, .certificates).reloadable
-            .help("Trust only the CAs in this file for that CA. (default: the system's)"),
+            .help(
+                "File of CA certificates to trust when connecting to the ACME server. (default: "
+                    + "the system's)"
+            ),
         Setting("public-acme-eab-file", \.acme.binding, .optional(.value("file", binding)))
             .reloadable
             .help("File with the key id and the HMAC key of an external account binding."),
         Setting("public-acme-profile", \.acme.profile, .optional(.line("name", limitBytes: 64)))
             .reloadable
-            .help("The CA's kind of certificate, such as shortlived. (default: its own)"),
+            .help("Certificate profile to request, such as shortlived. (default: the CA's choice)"),
         Setting("public-acme-secret-file", \.acme.secrets, .optional(.value("file", secrets)))
             .reloadable
             .help(
-                "File with a secret that only gateways have. Without it, every holder of the "
-                    + "gossip key can get the private keys."
+                "File with a secret that only the gateways share. Without it, anyone with the "
+                    + "gossip key can obtain the certificates' private keys."
             ),
     ]
 
@@ -182,7 +185,7 @@ extension Configuration {
         else { return }
         throw refusal(
             of: ["public-acme"],
-            "\(email.quoted) is only an example, which public CAs refuse",
+            "\(email.quoted) is only an example, which public CAs reject",
             nextStep: "write your own address"
         )
     }

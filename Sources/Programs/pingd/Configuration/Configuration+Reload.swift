@@ -47,7 +47,8 @@ extension Configuration {
             return "to open a service to all members, write service-allow: NAME=*"
         }
         let isSplit: Bool = files.paths.count > 1
-        return isSplit && guards.lack(any: former.guards) ? "to drop its guards, delete it" : nil
+        return isSplit && guards.lack(any: former.guards)
+            ? "to drop its access rules, delete it" : nil
     }
 
     /// The changed settings that a reload applies, without those of the `refused` steps.

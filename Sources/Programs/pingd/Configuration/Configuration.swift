@@ -139,7 +139,7 @@ struct Configuration: Sendable {
     ) throws(StartFailure) {
         guard let name = given["name"]?.text ?? hostName else {
             throw .configuration(
-                "this machine has no usable host name",
+                "this machine has no usable hostname",
                 nextStep: "give the node one with --name"
             )
         }
@@ -167,7 +167,7 @@ struct Configuration: Sendable {
             throw refusal(
                 of: ["proxy-listen"],
                 "\(address) is already the address of the API",
-                nextStep: "use another one, or a host name"
+                nextStep: "use another one, or a hostname"
             )
         }
         if !gateway.users.isEmpty, gatewaySettings.knowsClients {

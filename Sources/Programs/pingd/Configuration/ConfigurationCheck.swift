@@ -101,7 +101,7 @@ final class ConfigurationCheck: Sendable {
         DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(Self.pipeSeconds)) { [self] in
             guard files.withLock({ $0.isReading && $0.read.count == count }) else { return }
             let problem: String =
-                "\(path) is a named pipe that has not ended within \(Self.pipeSeconds) s"
+                "\(path) is a named pipe that was not closed within \(Self.pipeSeconds) s"
             giveUp(.configuration(problem, nextStep: "use a regular file"))
         }
     }

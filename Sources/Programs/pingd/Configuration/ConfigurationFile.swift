@@ -49,7 +49,11 @@ struct ConfigurationFiles: Sendable {
                     // The guards in a file with nginx's ending would be missing without a word.
                     guard isFolder, file.hasSuffix(".conf") else { continue }
                     let problem: String = "\(file) would be skipped"
-                    throw SettingError(problem, nextStep: "let it end in .yaml", ofTarget: true)
+                    throw SettingError(
+                        problem,
+                        nextStep: "rename it to end in .yaml",
+                        ofTarget: true
+                    )
                 }
             }
         } catch {

@@ -11,11 +11,11 @@ enum DNSSettings: SettingGroup {
     static let settings: [Setting] = [
         Setting("dns", \.dnsAddress, .optional(.value("addr:port", address)))
             .help(
-                "Answer DNS queries for SERVICE.service.pingd and MEMBER.node.pingd here, over "
+                "Serve DNS for SERVICE.service.pingd and MEMBER.node.pingd at this address, over "
                     + "UDP and TCP, like 127.0.0.1:8600. Queries need no token."
             ),
         Setting("dns-domain", \.dnsDomain, .value("name", domain))
-            .help("The domain of those names. (default: pingd)"),
+            .help("Domain of the names that --dns serves. (default: pingd)"),
     ]
 
     private static func address(_ text: String) throws(SettingError) -> AddressText {

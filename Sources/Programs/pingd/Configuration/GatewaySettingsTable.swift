@@ -11,48 +11,47 @@ enum HTTPSettings: SettingGroup {
     static let settings: [Setting] = [
         Setting("http", \.http, .listener(HTTPAddress.reader(standard: .http)))
             .help(
-                "Where the HTTP API listens: ADDR:PORT, unix:PATH for a socket of mode "
-                    + "0600, or fd:NAME for one that systemd passes. (default: the socket that "
-                    + "systemd passes, else 127.0.0.1:8946)"
+                "Address of the HTTP API: ADDR:PORT, unix:PATH for a socket with mode 0600, or "
+                    + "fd:NAME for a socket passed by systemd. (default: the socket that systemd "
+                    + "passes, else 127.0.0.1:8946)"
             ),
         Setting("http-token-file", \.httpTokens, .optional(.value("file", TokenFile.read)))
             .reloadable
             .help(
-                "File of API tokens, one per line. Requests must present one, except for "
-                    + "/healthz and /readyz. To "
-                    + "limit a token, say after it what it may use: TOKEN read,send, "
-                    + "TOKEN service=api,shop, TOKEN deploy=shop, TOKEN queue=orders or "
-                    + "TOKEN event=chat.*. Lines "
-                    + "that begin with # are comments. Beyond loopback, the API requires this "
-                    + "or --http-tls-client-ca."
+                "File of API tokens, one per line. Every request needs a token, except for "
+                    + "/healthz and /readyz. To restrict a token, add its permissions after it: "
+                    + "TOKEN read,send, TOKEN service=api,shop, TOKEN deploy=shop, TOKEN "
+                    + "queue=orders or TOKEN event=chat.*. Lines that start with # are comments. "
+                    + "On a non-loopback address, the API requires this or --http-tls-client-ca."
             ),
         Setting("http-user", \.gateway.users, UserGrantText.kind).reloadable
             .help(
-                "What a user of this machine may do without a token, like www-data=read,send or "
-                    + "ci=deploy=shop; repeatable. Root and pingd's own user may do everything. "
+                "Permissions of a local user without a token, like www-data=read,send or "
+                    + "ci=deploy=shop; repeatable. Root and pingd's own user have full access. "
                     + "(default: other users see only members, status and metrics)"
             ),
         Setting("http-allow", \.gateway.allowed, permissions).reloadable.permitting
             .help(
-                "What requests may do, whatever their token permits: read, send, operate, "
-                    + "separated by commas. (default: all three)"
+                "Limit all requests to these permissions, whatever their token allows: read, send, "
+                    + "operate, separated by commas. (default: all three)"
             ),
         Setting("http-insecure", \.gateway.insecure, .on).reloadable
             .help(
-                "Listen on a non-loopback address without tokens; every client there may do "
-                    + "everything."
+                "Listen on a non-loopback address without tokens. Every client that can connect "
+                    + "has full access."
             ),
         Setting("http-host", \.gateway.hosts, .each("name", host)).reloadable
-            .help("Another host name under which clients may call this node; repeatable."),
+            .help("Additional hostname that clients can use for this node; repeatable."),
         Setting("http-origin", \.gateway.origins, .each("origin", origin)).reloadable
             .help(
-                "Web page that may use the API from a browser, like "
+                "Origin that is allowed to call the API from a browser (CORS), like "
                     + "https://console.example.com; repeatable."
             ),
         Setting("http-threads", \.gateway.threads, .optional(.number(1...64)))
             .help(
-                "Threads for visitors, forwards and messages, and as many for the API, 1 to 64. "
-                    + "(default: one for each usable core, at most 8, and one for the API)"
+                "Number of threads for public sites, forwards and messages, 1 to 64. The API gets "
+                    + "the same number. (default: one per usable core up to 8, and one for the "
+                    + "API)"
             ),
     ]
 
@@ -83,25 +82,31 @@ enum HTTPLimitSettings: SettingGroup {
     static let settings: [Setting] = [
         Setting("http-max-connections", \.gateway.limits.connections, .number(1...1_000_000))
             .reloadable
-            .help("Open connections; more get 503. (default: 10000)"),
+            .help("Maximum open connections; further ones get a 503 response. (default: 10000)"),
         Setting(
             "http-max-connections-per-address",
             \.gateway.limits.connectionsPerAddress,
             .number(0...1_000_000)
         )
-        .help("Open connections from one IP address; more get 503. 0: no limit. (default: 0)"),
+        .help(
+            "Maximum open connections from one IP address; further ones get a 503 response. 0 "
+                + "means no limit. (default: 0)"
+        ),
         Setting("http-header-timeout", \.gateway.limits.headerTimeout, .time(times)).reloadable
             .help(
-                "Time to receive the headers of a request, and for a TLS handshake; then "
-                    + "408. (default: 10s)"
+                "Timeout for the TLS handshake, and for receiving a request's headers. Slower "
+                    + "requests return 408. (default: 10s)"
             ),
         Setting("http-body-timeout", \.gateway.limits.bodyTimeout, .time(times)).reloadable
-            .help("Time to receive a whole body; then 408. (default: 1m)"),
+            .help(
+                "Timeout for receiving a whole request body. Slower requests return 408. (default: "
+                    + "1m)"
+            ),
         Setting("http-body-progress-timeout", \.gateway.limits.bodyProgressTimeout, .time(times))
             .reloadable
-            .help("Longest pause within a body; then 408. (default: 10s)"),
+            .help("How long a request body can stall before pingd returns 408. (default: 10s)"),
         Setting("http-idle-timeout", \.gateway.limits.idleTimeout, .time(times)).reloadable
-            .help("How long a connection may stay open without a request. (default: 75s)"),
+            .help("How long an idle connection stays open. (default: 75s)"),
         Setting("http-write-timeout", \.gateway.limits.writeTimeout, .time(times)).reloadable
             .help(
                 "How long a client may take to read a response before its connection is "
@@ -109,19 +114,28 @@ enum HTTPLimitSettings: SettingGroup {
             ),
         Setting("http-max-pipelined", \.gateway.limits.pipelined, .number(1...10_000)).reloadable
             .help(
-                "Responses that may wait for a slow client before its next request is "
-                    + "read. (default: 128)"
+                "Maximum responses to queue for a slow client before pingd stops reading its "
+                    + "requests. (default: 128)"
             ),
         Setting("http-max-request-line", \.gateway.limits.requestLineBytes, .size(64...1_048_576))
             .reloadable
-            .help("Longest request line, in bytes; then 414. (default: 8192)"),
+            .help(
+                "Maximum length of the request line, in bytes. Longer ones return 414. (default: "
+                    + "8192)"
+            ),
         Setting("http-max-fields", \.gateway.limits.fields, .number(8...10_000)).reloadable
-            .help("Headers in a request; then 431. (default: 100)"),
+            .help("Maximum number of headers. Requests with more return 431. (default: 100)"),
         Setting("http-max-header-bytes", \.gateway.limits.headerBytes, .size(256...1_048_576))
             .reloadable
-            .help("Bytes of all headers together; then 431. (default: 16384)"),
+            .help(
+                "Maximum total size of the headers, in bytes. Larger requests return 431. "
+                    + "(default: 16384)"
+            ),
         Setting("http-max-body", \.gateway.limits.bodyBytes, .size(1_024...67_108_864)).reloadable
-            .help("Largest body, in bytes; then 413. (default: 1048576)"),
+            .help(
+                "Maximum size of a request body, in bytes. Larger ones return 413. (default: "
+                    + "1048576)"
+            ),
     ]
 }
 
@@ -132,33 +146,37 @@ enum ApplicationSettings: SettingGroup {
             by: .services
         )
         .help(
-            "The application beside this node, which other nodes reach as "
-                + "/proxy/NAME/…: http://HOST:PORT, https://HOST:PORT or unix:/PATH."
+            "Address of this node's application, which other nodes reach at /proxy/NAME/…: "
+                + "http://HOST:PORT, https://HOST:PORT or unix:/PATH."
         ),
         Setting("upstream-ca", \.upstreamAuthorities, .certificates)
             .help(
-                "File of certificates to trust for an https:// application. (default: the system's)"
+                "File of CA certificates to trust for an https:// application. (default: the "
+                    + "system's)"
             ),
         Setting("proxy-methods", \.proxy.methods, .list("methods", methods)).permitting
-            .help("HTTP methods that the application gets, like GET,POST. (default: all)"),
+            .help(
+                "HTTP methods to allow through to the application, like GET,POST. (default: all)"
+            ),
         Setting(
             "proxy-path",
             \.proxy.paths,
             .each("prefix", commas: .before { $0.hasPrefix("/") }, prefix)
         ).permitting
             .help(
-                "Path that the application gets, with everything below it; repeatable. "
-                    + "(default: all)"
+                "Path to allow through to the application, including everything below it; "
+                    + "repeatable. (default: all)"
             ),
         Setting("proxy-timeout", \.proxy.timeout, .time(HTTPLimitSettings.times))
             .help(
-                "How long the application may take to begin its response; then 504. (default: 1m)"
+                "How long to wait for the application to start responding before returning 504. "
+                    + "(default: 1m)"
             ),
         Setting("proxy-streams", \.services.streams, .number(1...1_000_000))
             .reloadable(by: .services)
             .help(
-                "Open requests, WebSockets and forwarded connections for each service; more are "
-                    + "refused. (default: 16384)"
+                "Maximum concurrent requests, WebSockets and forwarded connections per service; "
+                    + "further ones are rejected. (default: 16384)"
             ),
         Setting("proxy-keep-host", \.proxy.keepsHost, .on)
             .help(
@@ -167,8 +185,8 @@ enum ApplicationSettings: SettingGroup {
             ),
         Setting("proxy-listen", \.proxyAddress, .optional(.listener(ProxyAddress.init)))
             .help(
-                "Separate address for /proxy, where browsers open the pages of "
-                    + "applications: ADDR:PORT, unix:PATH, or a host name of the API's listener. "
+                "Separate origin for /proxy, so that browsers can open applications' pages apart "
+                    + "from the API: ADDR:PORT, unix:PATH, or a hostname on the API's listener. "
                     + "(default: the API's address)"
             ),
     ]
@@ -204,21 +222,23 @@ enum MessageSettings: SettingGroup {
     static let settings: [Setting] = [
         Setting("ping", \.pingPong.interval, .optional(.time(intervals, "interval")))
             .help(
-                "A demo: send a message ping to all other members this often, like 3s. pingd "
-                    + "nodes answer with pong, and print both."
+                "Run the demo: send a ping message to all other members at this interval, like 3s. "
+                    + "pingd nodes respond with pong, and print both."
             ),
         Setting("no-pong", \.pingPong.answers, .off)
-            .help("Do not answer the demo's pings."),
+            .help("Do not respond to the demo's pings."),
         Setting("inbox-messages", \.inboxMessages, .number(1...1_000_000))
             .help(
-                "Messages that GET /messages keeps; the oldest are removed first, but with "
-                    + "--data-dir durable ones wait at their senders. Unless this is set, a node "
-                    + "with --data-dir also keeps all that wait for a reader. (default: 10000)"
+                "Maximum number of messages in the inbox (GET /messages). When it is full, the "
+                    + "oldest are removed, but with --data-dir, durable messages wait at their "
+                    + "senders. If you leave this unset, a node with --data-dir also keeps all "
+                    + "messages that are waiting for a reader. (default: 10000)"
             ),
         Setting("inbox-bytes", \.inboxBytes, .size(1_024...64 << 30))
             .help(
-                "Bytes of all those messages together. Unless this is set, a node with --data-dir "
-                    + "keeps up to 1GiB while messages wait for a reader. (default: 67108864)"
+                "Maximum total size of the inbox, in bytes. If you leave this unset, a node with "
+                    + "--data-dir keeps up to 1GiB while messages are waiting for a reader. "
+                    + "(default: 67108864)"
             ),
     ]
 
@@ -231,13 +251,13 @@ enum HistorySettings: SettingGroup {
     static let settings: [Setting] = [
         Setting("keep-dead", \.gateway.retention.dead, .time).reloadable
             .help(
-                "How long a dead member stays in the member list; longer while a site, a service "
-                    + "or a group needs it. (default: 72h)"
+                "How long a dead member stays in the member list. It stays longer if a site, "
+                    + "service or group needs it. (default: 72h)"
             ),
         Setting("keep-left", \.gateway.retention.left, .time).reloadable
             .help(
-                "How long a member that left stays in the member list; longer while a site, a "
-                    + "service or a group needs it. (default: 24h)"
+                "How long a member that left stays in the member list. It stays longer if a site, "
+                    + "service or group needs it. (default: 24h)"
             ),
     ]
 }
@@ -248,9 +268,9 @@ enum JournalSettings: SettingGroup {
         // The limit leaves room for the names of the journal's files.
         Setting("data-dir", \.dataDirectory, .optional(.line("path", limitBytes: 4_000)))
             .help(
-                "Directory for what survives a restart: received messages and their "
-                    + "consumers, durable messages, jobs, idempotency keys, known members, "
-                    + "instances, the keyring. (default: $STATE_DIRECTORY under systemd, else none)"
+                "Directory for persistent state: received messages and their consumers, durable "
+                    + "messages, jobs, idempotency keys, known members, instances and the keyring. "
+                    + "(default: $STATE_DIRECTORY under systemd, else none)"
             ),
         Setting(
             "reader-timeout",
@@ -258,25 +278,30 @@ enum JournalSettings: SettingGroup {
             .time(.seconds(1) ... .seconds(365 * 86_400), "time")
         )
         .help(
-            "How long a full inbox waits for a consumer or reader that makes no request. Then it "
-                + "deletes their oldest messages to make room; durable ones only if you set this. "
-                + "(default: 24h)"
+            "How long a full inbox waits for an inactive consumer or reader before deleting its "
+                + "oldest messages to make room. Durable messages are deleted only if you set this "
+                + "explicitly. (default: 24h)"
         ),
         Setting("delivery-attempts", \.deliveryAttempts, .number(1...1_000))
             .help(
-                "How often a consumer gets a message before it becomes a dead letter. (default: 5)"
+                "Number of times a message is delivered to a consumer before it becomes a dead "
+                    + "letter. (default: 5)"
             ),
         Setting("queue-bytes", \.queueBytes, .size(1 << 20...1 << 40))
             .help(
-                "Size of each job queue that this node serves; all together may have four times "
-                    + "that. A job counts its payload and 256 bytes. (default: 1GiB)"
+                "Maximum size of each job queue that this node serves. All queues together are "
+                    + "limited to four times that. Each job counts as its payload plus 256 bytes. "
+                    + "(default: 1GiB)"
             ),
         Setting("no-jobs", \.holdsQueues, .off)
-            .help("Hold no job queues, and hand stored jobs over. Clients can still use queues."),
+            .help(
+                "Do not store job queues on this node, and hand any stored jobs over to other "
+                    + "members. Clients can still use queues through it."
+            ),
         Setting("sqs", \.sqsAddress, .optional(.listener(HTTPAddress.reader(standard: .sqs))))
             .help(
-                "Serve the job queues in the protocol of Amazon SQS at this address, such as "
-                    + "127.0.0.1:9324. It has the API's tokens and TLS."
+                "Serve the job queues over the Amazon SQS protocol at this address, such as "
+                    + "127.0.0.1:9324. It uses the API's tokens and TLS settings."
             ),
     ]
 }
@@ -285,13 +310,15 @@ enum JournalSettings: SettingGroup {
 enum LogSettings: SettingGroup {
     static let settings: [Setting] = [
         Setting("log-level", \.logLevel, .value("level", level)).reloadable
-            .help("trace, debug, info, notice, warning, error or critical. (default: info)"),
+            .help(
+                "Log level: trace, debug, info, notice, warning, error or critical. (default: info)"
+            ),
         Setting("log-format", \.logFormat, .choice("format"))
-            .help("text, or json for one JSON object per line. (default: text)"),
+            .help("Log format: text, or json for one JSON object per line. (default: text)"),
         Setting("access-log", \.accessLog, .optional(.value("path", target))).reloadable
             .help(
-                "File, or stdout, that gets a line of JSON for each request or connection that "
-                    + "this node relays. A reload opens the file again."
+                "Log each request or connection that this node proxies to this file, or to stdout, "
+                    + "as a line of JSON. A reload reopens the file."
             ),
     ]
 

@@ -8,26 +8,27 @@ import Memberlist
 enum IdentitySettings: SettingGroup {
     static let settings: [Setting] = [
         Setting("name", \.node.name, .line("name", limitBytes: 255))
-            .help("The node's name, unique in the cluster. (default: this machine's name)"),
+            .help("The node's name, which must be unique in the cluster. (default: the hostname)"),
         Setting("bind", \.bind, .value("addr:port", AddressText.bound))
-            .help("Address and port for gossip, UDP and TCP. (default: 0.0.0.0:7946)"),
+            .help("Address and port for gossip, over UDP and TCP. (default: 0.0.0.0:7946)"),
         Setting("advertise", \.advertise, .optional(.value("addr:port", AddressText.advertised)))
             .help(
-                "The gossip address that other members use to reach this node. (default: "
-                    + "found automatically)"
+                "The gossip address that other members use to reach this node. (default: detected "
+                    + "automatically)"
             ),
         Setting("join", \.joinList, .list("addr", JoinList.init))
             .help(
-                "Gossip address of a node to join, like 10.0.0.1 or seed.example:7946; "
-                    + "repeatable, or separated by commas. Without a port, that of --bind is used. "
-                    + "Retried until one answers. PINGD_JOIN also takes the line of pingctl invite."
+                "Gossip address of a node to join, like 10.0.0.1 or seed.example:7946; repeatable, "
+                    + "or separated by commas. The port defaults to that of --bind. pingd retries "
+                    + "until a node responds. PINGD_JOIN also accepts an invitation from pingctl "
+                    + "invite."
             ),
         Setting("join-once", \.joinOnce, .on)
-            .help("Try to join once, and exit with 1 if no node answers."),
+            .help("Try to join once, and exit with 1 if no node responds."),
         Setting("discover", \.discover, .optional(.value("name", cluster)))
             .help(
-                "Join all nodes of the local network with the same --discover name. They "
-                    + "are found by multicast DNS, as with serf agent -discover."
+                "Join all nodes on the local network that have the same --discover name. They are "
+                    + "found by multicast DNS, as with serf agent -discover."
             ),
     ]
 
@@ -47,31 +48,31 @@ enum IdentitySettings: SettingGroup {
 enum ClusterSettingGroup: SettingGroup {
     static let settings: [Setting] = [
         Setting("profile", \.profile, .choice("profile"))
-            .help("Set of timings: lan, wan or local. (default: lan)"),
+            .help("Timing profile: lan, wan or local. (default: lan)"),
         Setting("meta", \.tags, tags).reloadable(by: .tags)
-            .help("A tag of this node that all members see; repeatable, 512 bytes together."),
+            .help("Tag of this node that all members see; repeatable, up to 512 bytes in total."),
         Setting("label", \.node.label, .value("text", label, text: { _ in "" }))
             .help("Name of the cluster. Only nodes with the same label talk to each other."),
         Setting("key", \.key, .optional(.value("base64", KeyText.key)))
             .reloadable(by: .keys)
             .help(
-                "Key of the cluster: 16, 24 or 32 bytes in base64. Other users of the machine can "
-                    + "see flags, so prefer PINGD_KEY. (default: a generated key, which this "
-                    + "user's nodes on this machine share)"
+                "The cluster's encryption key: 16, 24 or 32 bytes in base64. Other users of the "
+                    + "machine can see flags, so prefer PINGD_KEY. (default: a generated key, "
+                    + "shared by this user's nodes on this machine)"
             ),
         Setting("keyring", \.keyring, keyring)
             .reloadable(by: .keys)
             .help(
-                "File with one key or a JSON array of keys, readable by its owner and group only. "
-                    + "The first key encrypts, all decrypt. If the file does not exist, it is "
-                    + "created from --key; if it exists, --key must be one that it has had. "
-                    + "(default: keyring in --data-dir)"
+                "File with one key or a JSON array of keys, readable only by its owner and group. "
+                    + "The first key encrypts, and all keys decrypt. If the file does not exist, "
+                    + "it is created from --key. If it does, --key must be one of its current or "
+                    + "previous keys. (default: keyring in --data-dir)"
             ),
         Setting("gossip-insecure", \.isGossipInsecure, .on)
             .help(
-                "Join a Go or Serf cluster that has no key. Anyone who reaches the gossip port can "
-                    + "then be a member, and send and receive messages. Proxied traffic, jobs, "
-                    + "calls and certificates still need the key."
+                "Join a Go or Serf cluster that has no key. Anyone who can reach the gossip port "
+                    + "can then become a member, and send and receive messages. Proxied traffic, "
+                    + "jobs, calls and certificates still require the key."
             ),
     ]
 
@@ -103,39 +104,41 @@ enum ProtocolSettings: SettingGroup {
             ),
         Setting("relay-broadcasts", \.node.relaysBroadcasts, .on)
             .help(
-                "Pass each new message that arrives by UDP on to the members that are not pingd, "
-                    + "for programs whose members repeat each other's broadcasts. Those of "
-                    + "Alertmanager are always passed on."
+                "Rebroadcast each new UDP message to the members that are not pingd. Use this with "
+                    + "applications whose members repeat each other's broadcasts. Alertmanager's "
+                    + "messages are always rebroadcast."
             ),
         Setting("protocol-version", \.node.protocolVersion, .number(1...5))
             .help("Version of memberlist's protocol to use, 1 to 5. (default: 2)"),
         Setting("delegate-protocol-min", \.node.delegateVersions.min, .number(0...255))
             .help(
-                "Lowest supported version of the application's protocol on top of "
-                    + "memberlist. (default: 0)"
+                "Lowest supported version of the delegate protocol, which the application runs on "
+                    + "top of memberlist. (default: 0)"
             ),
         Setting("delegate-protocol-max", \.node.delegateVersions.max, .number(0...255))
-            .help("Highest supported version of that protocol. (default: 0)"),
+            .help("Highest supported version of the delegate protocol. (default: 0)"),
         Setting("delegate-protocol-version", \.node.delegateVersions.current, .number(0...255))
-            .help("Version of that protocol that this node uses. (default: 0)"),
+            .help("Version of the delegate protocol that this node uses. (default: 0)"),
         Setting("cidrs-allowed", \.node.cidrsAllowed, .list("cidr") { $0 }).permitting
-            .help("Network that members may be in, like 10.0.0.0/8; repeatable. (default: any)"),
+            .help(
+                "Allow only members in this network, like 10.0.0.0/8; repeatable. (default: any)"
+            ),
         Setting("require-node-names", \.node.requireNodeNames, .on).ofProfile
             .help("Never contact a node whose name is unknown; write join addresses as NAME/ADDR."),
         Setting("skip-inbound-label-check", \.node.skipInboundLabelCheck, .on).ofProfile
             .help(
-                "Accept messages without the label, because a proxy in front of this node "
-                    + "removes it."
+                "Accept messages without the label, for when a proxy in front of this node strips "
+                    + "it."
             ),
         Setting("no-verify-incoming", \.node.verifyIncoming, .off)
             .help(
-                "Accept unencrypted gossip although there are keys, while a cluster is "
-                    + "being encrypted."
+                "Accept unencrypted gossip even though keys are set. Use this while enabling "
+                    + "encryption in a running cluster."
             ),
         Setting("no-verify-outgoing", \.node.verifyOutgoing, .off)
             .help(
-                "Send unencrypted gossip although there are keys, while a cluster is "
-                    + "being encrypted."
+                "Send unencrypted gossip even though keys are set. Use this while enabling "
+                    + "encryption in a running cluster."
             ),
         Setting("no-compression", \.node.compression, .off)
             .help("Do not compress sent messages. Compressed ones are still accepted."),
@@ -146,12 +149,12 @@ enum ProtocolSettings: SettingGroup {
             ),
         Setting("detours", \.node.detours, .choice("when"))
             .help(
-                "When a member that this node cannot connect to is asked to dial, or reached "
-                    + "through a third member: auto (if the two have had a direct lane since both "
-                    + "started), always or never. (default: auto)"
+                "When to work around a member that this node cannot connect to, by having it "
+                    + "connect back or by relaying through a third member: auto (if the two have "
+                    + "had a direct lane since both started), always or never. (default: auto)"
             ),
         Setting("no-lane-relay", \.node.relaysLanes, .off)
-            .help("Refuse to be the third member in the detours of other members."),
+            .help("Do not relay other members' detours."),
     ]
 }
 
@@ -159,18 +162,18 @@ enum ProtocolSettings: SettingGroup {
 enum TuningSettings: SettingGroup {
     static let settings: [Setting] = [
         Setting("probe-interval", \.node.profile.probeInterval, .time).ofProfile
-            .help("Time between two probes of members; 0s turns probing off."),
+            .help("Interval between probes of members; 0s disables probing."),
         Setting("probe-timeout", \.node.profile.probeTimeout, .time).ofProfile
-            .help("How long to wait for the answer to a probe; at most --probe-interval."),
+            .help("How long to wait for the response to a probe; at most --probe-interval."),
         Setting("indirect-checks", \.node.profile.indirectChecks, .count).ofProfile
-            .help("How many other members are asked to probe a member that does not answer."),
+            .help("Number of other members that are asked to probe an unresponsive member."),
         Setting("no-crash-detection", \.node.detectsCrashes, .off)
             .help(
-                "Do not declare a pingd member dead at once when its port refuses connections; "
-                    + "wait for the suspicion to end, as with a member that is silent."
+                "Do not declare a pingd member dead immediately when its port refuses connections. "
+                    + "Wait for the suspicion timeout instead, as for an unresponsive member."
             ),
         Setting("disable-tcp-pings", \.node.disableTcpPings, .on).ofProfile
-            .help("Do not fall back to TCP when a member does not answer over UDP."),
+            .help("Do not fall back to TCP when a member does not respond over UDP."),
         Setting(
             "disable-tcp-pings-for-node",
             \.node.disableTcpPingsForNode,
@@ -179,8 +182,8 @@ enum TuningSettings: SettingGroup {
         .help("Do not fall back to TCP for this member; repeatable."),
         Setting("awareness-max-multiplier", \.node.profile.awarenessMaxMultiplier, .count).ofProfile
             .help(
-                "How many times longer than usual this node may wait for answers while it "
-                    + "is itself overloaded."
+                "Maximum factor by which this node extends its probe timeouts while it is "
+                    + "overloaded itself."
             ),
         Setting("suspicion-mult", \.node.profile.suspicionMult, .count).ofProfile
             .help(
@@ -190,37 +193,39 @@ enum TuningSettings: SettingGroup {
         Setting("suspicion-max-timeout-mult", \.node.profile.suspicionMaxTimeoutMult, .count)
             .ofProfile
             .help(
-                "How many times longer the suspicion timeout is until other members confirm the "
+                "Factor by which the suspicion timeout is extended until other members confirm the "
                     + "suspicion."
             ),
         Setting("gossip-interval", \.node.profile.gossipInterval, .time).ofProfile
-            .help("Time between two rounds of gossip; 0s turns gossip off."),
+            .help("Interval between gossip rounds; 0s disables gossip."),
         Setting("gossip-nodes", \.node.profile.gossipNodes, .count).ofProfile
-            .help("How many members each round sends to."),
+            .help("Number of members to gossip to in each round."),
         Setting("gossip-to-the-dead-time", \.node.profile.gossipToTheDeadTime, .time).ofProfile
-            .help("How long dead members still get gossip, so that they can refute their death."),
+            .help(
+                "How long dead members still receive gossip, so that they can refute their death."
+            ),
         Setting("retransmit-mult", \.node.profile.retransmitMult, .count).ofProfile
             .help(
-                "Multiplier for how many times each update is gossiped. The number grows "
-                    + "with the cluster."
+                "Multiplier for how many times each update is gossiped. The number grows with the "
+                    + "size of the cluster."
             ),
         Setting("push-pull-interval", \.node.profile.pushPullInterval, .time).ofProfile
-            .help("Time between two exchanges of the whole member list; 0s turns them off."),
+            .help("Interval between exchanges of the full member list; 0s disables them."),
         Setting("tcp-timeout", \.node.profile.tcpTimeout, .time).ofProfile
-            .help("Time limit for connecting to a member, and for each exchange over TCP."),
+            .help("Timeout for connecting to a member, and for each exchange over TCP."),
         Setting("dead-node-reclaim-time", \.node.deadNodeReclaimTime, .time).ofProfile
             .help(
-                "How long after its death a member's name can be taken over from another "
-                    + "address without a check. With 0s, the member must have been dead for 5s, "
-                    + "and its old address must not answer. (default: 0s)"
+                "How long a member must be dead before another address can take over its name "
+                    + "without a check. With 0s, the member must have been dead for 5s, and its "
+                    + "old address must not respond. (default: 0s)"
             ),
         Setting("reconnect-timeout", \.node.reconnectTimeout, .time).ofProfile
             .help(
-                "How long this node tries to reach a dead member again; 0s: not at all. "
+                "How long this node keeps trying to reconnect to a dead member; 0s disables it. "
                     + "(default: 24h)"
             ),
         Setting("udp-buffer-size", \.node.udpBufferSize, .size()).ofProfile
-            .help("Largest UDP packet, in bytes. (default: 1400)"),
+            .help("Maximum size of a UDP packet, in bytes. (default: 1400)"),
         Setting("receive-buffer-bytes", \.node.receiveBufferBytes, .size()).ofProfile
             .help("Size of the socket's receive buffer, in bytes. (default: 2097152)"),
         Setting("send-buffer-bytes", \.node.sendBufferBytes, .optional(.size())).ofProfile

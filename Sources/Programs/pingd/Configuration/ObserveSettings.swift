@@ -20,9 +20,10 @@ enum ObserveSettings: SettingGroup {
             ),
         Setting("observe-kind", \.observing.kind, .optional(.choice("program"))).reloadable
             .help(
-                "The program of that cluster, which sets the transport and the default port: "
+                "Software that the observed cluster runs, which determines the transport and the "
+                    + "default port: "
                     + ClusterKind.allCases.map(\.rawValue).joined(separator: ", ")
-                    + ". (default: guessed at one member)"
+                    + ". (default: detected by trying one member)"
             ),
         Setting(
             "observe-interval",
@@ -30,13 +31,17 @@ enum ObserveSettings: SettingGroup {
             .time(.seconds(1)...Duration.seconds(600))
         )
         .reloadable
-        .help("Time between two rounds; each asks up to 16 members. (default: 10s)"),
+        .help(
+            "Interval between polling rounds; each round queries up to 16 members. (default: 10s)"
+        ),
         Setting("observe-heartbeat-timeout", \.observing.heartbeatTimeout, .time)
-            .help("Age from which a heartbeat in a ring is too old; 0s: never. (default: 1m)"),
+            .help(
+                "Age at which a heartbeat in a ring counts as stale; 0s means never. (default: 1m)"
+            ),
         Setting("observe-tls-ca", \.observing.authorities, .certificates).reloadable
-            .help("Ask members over TLS, and trust the authorities in this PEM file."),
+            .help("Query members over TLS, and trust the CAs in this PEM file."),
         Setting("observe-tls-cert", \.observing.certificate, .certificates).reloadable
-            .help("Ask members over TLS, and show them the certificate in this PEM file."),
+            .help("Query members over TLS, and present the client certificate in this PEM file."),
         Setting("observe-tls-key", \.observing.key, .certificates).reloadable
             .help("File with the private key, if that certificate's file does not contain it."),
         Setting(

@@ -16,7 +16,7 @@ enum Placeholders {
         throw SettingError(
             "\(found) is a placeholder, which pingd does not fill in",
             nextStep:
-                "write fixed text; pingd passes on the visitor's address, host and query itself"
+                "write fixed text; pingd passes on the client's address, host and query itself"
         )
     }
 

@@ -4,6 +4,9 @@ import Glibc
 import TLS
 
 /// Finds the certificates and keys that `--public-cert` names.
+///
+/// Among files, an exact name comes before a wildcard, and then the certificate that lasts longest.
+/// An expired certificate does not prevent a start, because its renewal needs port 80.
 enum PublicCertificates {
     struct Entry: Equatable, Sendable {
         let path: String

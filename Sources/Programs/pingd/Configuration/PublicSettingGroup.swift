@@ -15,21 +15,21 @@ enum PublicSettingGroup: SettingGroup {
     static let settings: [Setting] = [
         Setting("public-listen", \.publicListeners, listeners)
             .help(
-                "Serve what --publish lists to everybody, without tokens: ADDR:PORT, or "
-                    + "https://ADDR:PORT for TLS; repeatable. :80 means all IPv4 addresses, "
-                    + "and [::]:80 all addresses."
+                "Serve the sites in --publish to the public, without tokens: ADDR:PORT, or "
+                    + "https://ADDR:PORT for TLS; repeatable. :80 means all IPv4 addresses, and "
+                    + "[::]:80 means all addresses."
             ),
         Setting("publish", \.published.publications, SiteOptions.publications).reloadable
             .help(
-                "Lead a host, or a path of it, to a service: example.com=web, "
+                "Route a hostname, or a path under it, to a service: example.com=web, "
                     + "example.com/api=api, *.example.com=web, or *=web for all other hosts; "
                     + "repeatable."
             ),
         Setting("public-domain", \.published.domains, .each("domain", ServiceSettingGroup.domain))
             .reloadable
             .help(
-                "Serve the hostnames that services announce, if they are this domain or lie below "
-                    + "it; repeatable. (default: none)"
+                "Serve the hostnames that services announce, if they are this domain or its "
+                    + "subdomains; repeatable. (default: none)"
             ),
         Setting("public-redirect", \.published.redirects, SiteOptions.redirects).reloadable
             .help(
@@ -38,20 +38,20 @@ enum PublicSettingGroup: SettingGroup {
             ),
         Setting("site", \.published.rules, SiteRuleText.kind).reloadable.merged
             .help(
-                "A rule for a published host, or a path of it: "
-                    + "\"example.com/git timeout=10m\"; repeatable. The keys are \(siteKeys)."
+                "A rule for a published host, or a path under it: \"example.com/git timeout=10m\"; "
+                    + "repeatable. The keys are \(siteKeys)."
             ),
         Setting("public-page", \.published.pages, SiteOptions.pages).reloadable
             .help(
-                "A file to show for 502, 503, 504 or maintenance: 503=/etc/pingd/503.html, or "
+                "Custom page for 502, 503, 504 or maintenance: 503=/etc/pingd/503.html, or "
                     + "example.com/503=PATH for one host; repeatable."
             ),
         Setting("public-maintenance", \.published.maintenance, SiteOptions.maintenance).reloadable
-            .help("Answer 503 with the maintenance page for this published host; repeatable."),
+            .help("Return 503 with the maintenance page for this published host; repeatable."),
         Setting("service-sticky", \.published.stickiness, SiteOptions.stickiness).reloadable
             .help(
-                "Keep each visitor at one instance of a service: web=cookie or web=address; "
-                    + "repeatable. address holds for --forward too."
+                "Sticky sessions: keep each client on one instance of a service, with web=cookie "
+                    + "or web=address; repeatable. address also applies to --forward."
             ),
         Setting(
             "public-cert",
@@ -60,9 +60,10 @@ enum PublicSettingGroup: SettingGroup {
         )
         .reloadable
         .help(
-            "A PEM file with a certificate and its key, a directory with fullchain.pem and "
-                + "privkey.pem, a site's directory of Caddy or acme.sh, or a directory of "
-                + "those; repeatable. HTTP is redirected to HTTPS for the hosts that they name."
+            "PEM file with a certificate and its key, a directory with fullchain.pem and "
+                + "privkey.pem, a site's directory from Caddy or acme.sh, or a directory of those; "
+                + "repeatable. HTTP is redirected to HTTPS for the hosts that the certificates "
+                + "cover."
         ),
         Setting(
             "public-acme-webroot",
@@ -72,28 +73,35 @@ enum PublicSettingGroup: SettingGroup {
             .help("Serve the challenges that certbot --webroot writes below this directory."),
         Setting("public-acme-peer", \.published.challengePeer, .optional(.value("url", origin)))
             .reloadable
-            .help("Send other challenges to this gateway, like http://gw2.example.com."),
+            .help("Forward other ACME challenges to this gateway, like http://gw2.example.com."),
         Setting("public-trusted-proxy", \.published.proxies, .list("cidr", proxies)).reloadable
             .help(
-                "Address or network of a proxy in front whose X-Forwarded headers count, or unix; "
+                "Address or network of a proxy whose X-Forwarded headers are trusted, or unix; "
                     + "repeatable. (default: none)"
             ),
         Setting("public-proxy-protocol", \.published.balancers, .list("cidr", proxies)).reloadable
             .help(
-                "Address or network of a TCP balancer that begins each connection with a PROXY "
-                    + "header of version 1 or 2, or unix; repeatable. (default: none)"
+                "Address or network of a TCP load balancer that starts each connection with a "
+                    + "PROXY protocol header (version 1 or 2), or unix; repeatable. (default: "
+                    + "none)"
             ),
         Setting("public-ready-path", \.published.readyPath, .optional(.value("path", path)))
             .reloadable
-            .help("Answer a balancer's checks at this path of every host. (default: off)"),
+            .help(
+                "Respond to a load balancer's health checks at this path, on every host. (default: "
+                    + "off)"
+            ),
         Setting("public-shutdown-delay", \.published.shutdownDelay, .time(.zero ... .seconds(240)))
             .reloadable
-            .help("How long that path fails before the public listeners close. (default: 10s)"),
+            .help(
+                "At shutdown, how long --public-ready-path fails before the public listeners "
+                    + "close. (default: 10s)"
+            ),
         Setting("public-max-connections", \.published.connections, .number(1...1_000_000))
             .reloadable
             .help(
-                "Open connections of visitors, within three quarters of the limit of open files; "
-                    + "more get 503. (default: 30000)"
+                "Maximum open client connections, capped at 75% of the open-file limit; further "
+                    + "ones get a 503 response. (default: 30000)"
             ),
         Setting(
             "public-max-connections-per-address",
@@ -101,19 +109,20 @@ enum PublicSettingGroup: SettingGroup {
             .number(0...1_000_000)
         ).reloadable
             .help(
-                "Those from one address, unless it is private or a trusted proxy. 0: no limit. "
-                    + "(default: 1000)"
+                "Maximum open connections from one address, unless it is private or a trusted "
+                    + "proxy. 0 means no limit. (default: 1000)"
             ),
         Setting("public-idle-timeout", \.published.idleTimeout, .time(HTTPLimitSettings.times))
             .reloadable
-            .help("How long a visitor's connection stays open without a request. (default: 75s)"),
+            .help("How long an idle client connection stays open. (default: 75s)"),
         Setting("public-buffer", \.published.bufferBytes, .size(0...1 << 40)).reloadable
             .help(
-                "Room in TMPDIR or /var/tmp for slow uploads and downloads, so that they occupy "
-                    + "no worker of the application. 0: stream them. (default: 4GiB)"
+                "Disk space in TMPDIR or /var/tmp for buffering slow uploads and downloads, so "
+                    + "that they do not tie up the application's workers. 0 streams them instead. "
+                    + "(default: 4GiB)"
             ),
         Setting("no-public-http2", \.published.offersHTTP2, .off).reloadable
-            .help("Offer visitors over TLS only HTTP/1.1."),
+            .help("Disable HTTP/2, and offer only HTTP/1.1 to TLS clients."),
     ]
 
     private static var siteKeys: String {

@@ -15,7 +15,7 @@ struct InstanceScope: Hashable, Sendable, CustomStringConvertible {
     /// The service of a setting that cannot differ between its instances.
     func whole(like value: String) throws(SettingError) -> ServiceName {
         guard id != nil else { return service }
-        throw SettingError("it holds for all instances", nextStep: "write \(service)=\(value)")
+        throw SettingError("it applies to all instances", nextStep: "write \(service)=\(value)")
     }
 }
 

@@ -13,11 +13,11 @@ enum ServiceSettingGroup: SettingGroup {
     static let settings: [Setting] = [
         Setting("service", \.services.definitions, instances).reloadable(by: .services)
             .help(
-                "An application beside this node, which all nodes reach as "
-                    + "/services/NAME/proxy/…, like api=http://127.0.0.1:3000; repeatable. The "
-                    + "address is that of --upstream, file:/FOLDER for static files, or "
-                    + "tcp://HOST:PORT for a program that --forward reaches. Repeat the name "
-                    + "for several instances, or write NAME/ID."
+                "An application on this host, like api=http://127.0.0.1:3000, which all nodes can "
+                    + "reach at /services/NAME/proxy/…; repeatable. The address can be any that "
+                    + "--upstream accepts, file:/FOLDER for static files, or tcp://HOST:PORT for "
+                    + "use with --forward. For several instances, repeat the name or write "
+                    + "NAME/ID."
             ),
         Setting(.weight, "name=n")
             .help(
@@ -32,69 +32,78 @@ enum ServiceSettingGroup: SettingGroup {
             ),
         Setting(.connections, "name=n")
             .help(
-                "Most connections to an instance; further requests wait. Repeatable. "
-                    + "(default: no limit)"
+                "Maximum connections to an instance; further requests wait. Repeatable. (default: "
+                    + "no limit)"
             ),
         Setting(.fallback, "name=path")
             .help(
-                "The file that a folder serves for pages that it lacks, like app=/index.html for "
-                    + "a single-page application; repeatable. (default: 404)"
+                "For a folder, the file to serve when a page is not found, like app=/index.html "
+                    + "for a single-page application; repeatable. (default: 404)"
             ),
         Setting(.check, "name=path")
             .help(
-                "Check a service with a GET request to a path or a URL, like api=/healthz; "
-                    + "repeatable. (default: a connection)"
+                "Check a service's health with a GET request to this path or URL, like "
+                    + "api=/healthz; repeatable. (default: a TCP connection, plus GET / for an "
+                    + "HTTP service at the start, on resume and after a failure)"
             ),
         Setting(.checkHost, "name=host")
             .help(
-                "The Host header of a check; repeatable. (default: a name under which the service "
-                    + "is published, or else its address)"
+                "Host header for health checks; repeatable. (default: a hostname under which the "
+                    + "service is published, or else its address)"
             ),
         Setting(.checkStatus, "name=statuses")
-            .help("Statuses that pass, like api=200-299,401; repeatable. (default: below 400)"),
+            .help(
+                "Status codes that pass the health check, like api=200-299,401; repeatable. "
+                    + "(default: below 400)"
+            ),
         Setting(.checkCommand, "name=command")
-            .help("Check a service with a shell command, which must exit with 0; repeatable."),
+            .help(
+                "Check a service's health with a shell command, which must exit with 0; repeatable."
+            ),
         Setting(.checkInterval, "time", default: "1s")
-            .help("Time between two checks, or NAME=TIME for one service. (default: 1s)"),
+            .help("Interval between health checks, or NAME=TIME for one service. (default: 1s)"),
         Setting(.checkTimeout, "time", default: "2s")
-            .help("How long a check may take, or NAME=TIME for one service. (default: 2s)"),
+            .help("Timeout for each health check, or NAME=TIME for one service. (default: 2s)"),
         Setting("service-register", \.services.registrable, registrable).reloadable(by: .services)
             .help(
-                "Let clients register instances at any port in this network, like 127.0.0.1/32, "
-                    + "or one service only at its own ports, like shop=127.0.0.1:20000-20999. "
-                    + "file:/srv or shop=file:/srv/shop allows that folder and those below it. "
+                "Let clients register instances on any port in this network, like 127.0.0.1/32, or "
+                    + "restrict a service to a port range, like shop=127.0.0.1:20000-20999. "
+                    + "file:/srv or shop=file:/srv/shop allows that folder and its subfolders. "
                     + "Repeatable. (default: off)"
             ),
         Setting("service-allow", \.services.rules, ServiceRuleText.kind)
             .reloadable(by: .services).permitting.merged
             .help(
-                "The members that may reach a service of this node, like "
+                "Members that are allowed to reach a service on this node, like "
                     + "db=web1,api-*,tag:role=app; repeatable. (default: all for HTTP, none for "
                     + "tcp://)"
             ),
         Setting("forward", \.forwards, ForwardText.kind).reloadable
             .help(
-                "Lead each TCP connection to this address to a healthy instance of a tcp:// "
-                    + "service, like 127.0.0.1:5432=db; repeatable."
+                "Listen on this address, and forward each TCP connection to a healthy instance of "
+                    + "a tcp:// service, like 127.0.0.1:5432=db; repeatable."
             ),
         Setting("forward-insecure", \.isForwardInsecure, .on).reloadable
-            .help("Let forwards listen on non-loopback addresses, although they take no tokens."),
+            .help(
+                "Let forwards listen on non-loopback addresses, even though they do not check "
+                    + "tokens."
+            ),
         Setting("service-domain", \.gateway.serviceDomains, .each("domain", domain)).reloadable
             .help(
-                "On --proxy-listen, the host NAME.DOMAIN leads to the service NAME, as "
-                    + "NAME.localhost does; repeatable."
+                "On --proxy-listen, route the hostname NAME.DOMAIN to the service NAME, like "
+                    + "NAME.localhost; repeatable."
             ),
         Setting("shutdown-timeout", \.shutdownTimeout, .time(.zero ... .seconds(3_600))).reloadable
             .help(
-                "How long open requests may go on after SIGTERM. Unless it is set, those to "
-                    + "applications get 30s with --public-listen or --service-register. "
-                    + "(default: 5s)"
+                "How long in-flight requests can continue after SIGTERM. If you leave this unset "
+                    + "and use --public-listen or --service-register, requests to applications get "
+                    + "30s. (default: 5s)"
             ),
         Setting("leave-on-stop", \.leavesOnStop, .on).reloadable
             .help(
-                "Leave the cluster for good at SIGTERM, as pingctl leave does, for hosts that an "
-                    + "autoscaler ends. Otherwise the members expect the node back, and keep its "
-                    + "durable messages."
+                "Leave the cluster permanently on SIGTERM, as pingctl leave does. Use this on "
+                    + "autoscaled hosts. Otherwise the members expect the node to return, and keep "
+                    + "its durable messages."
             ),
     ]
 

@@ -48,7 +48,7 @@ enum SiteHeaderText {
         for name in names {
             guard (try? header(name, "x")) != nil, name.lowercased() != "host" else {
                 throw SettingError(
-                    "\(name.quoted) is no header that a login server can set",
+                    "\(name.quoted) is not a header that a login server can set",
                     nextStep: "write it like [Remote-User, Remote-Email]"
                 )
             }

@@ -148,7 +148,7 @@ enum SiteRuleText {
         case .redirect, .respond:
             guard rule.answer == nil else {
                 throw SettingError(
-                    "redirect and respond exclude each other",
+                    "redirect and respond are mutually exclusive",
                     nextStep: "remove one"
                 )
             }
@@ -190,7 +190,7 @@ enum SiteRuleText {
         guard let code = Int(text) else { return .page(try SiteOptions.page(at: text)) }
         guard (200..<300).contains(code) || (400..<600).contains(code) else {
             throw SettingError(
-                "\(code) is no status that respond can give",
+                "\(code) is not a status that respond can return",
                 nextStep: "use 200 to 299, or 400 to 599; for 3xx, use redirect"
             )
         }
@@ -220,7 +220,7 @@ enum SiteRuleText {
             case .malformed(let line): (line, "not like USER:HASH", remedy)
             case .joined(let line):
                 (line, "two users share a line", "break it before the second name")
-            case .repeated(let line): (line, "the user stands twice", "remove one line")
+            case .repeated(let line): (line, "the user is listed twice", "remove one line")
             case .unknownHash(let line): (line, "libcrypt cannot check this hash", remedy)
             case .tooCostly(let line): (line, "bcrypt's cost is above 15", remedy)
             }

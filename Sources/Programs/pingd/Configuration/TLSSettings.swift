@@ -18,9 +18,9 @@ enum TLSSettings: SettingGroup {
             .help("File with the private key, if the certificate's file does not contain it."),
         Setting("http-tls-client-ca", \.tls.clientAuthorities, .certificates).reloadable
             .help(
-                "Admit only clients with a certificate of a CA in this file. To limit a "
-                    + "client, list its permissions after the name in its certificate: "
-                    + "\"grafana read\"."
+                "Accept only clients with a certificate from a CA in this file. To restrict a "
+                    + "client, list its permissions after the name in its certificate: \"grafana "
+                    + "read\"."
             ),
     ]
 }

@@ -7,6 +7,13 @@ import TLS
 ///
 /// A site whose certificate is broken must not fall back to plain HTTP, and a site that has none
 /// must not be redirected to a TLS that fails.
+///
+/// An entry that is not a site's certificate, such as DH parameters, a CA or a chain, is skipped
+/// silently. The others are reported as `reload-failed`. Plain HTTP is then redirected for the
+/// hosts that a certificate without a usable key covers, and for those after which a file without a
+/// certificate is named. A damaged or unreadable certificate redirects all hosts, because its own
+/// are not known. A directory with keys in another layout redirects none, and is reported only if
+/// it is named after a host without a certificate, or if no certificate was found at all.
 extension Configuration {
     /// Why entries of a directory of certificates were skipped, a sentence each.
     var certificateProblems: [String] { publicCertificates.filter(isFault).compactMap(\.problem) }

@@ -11,6 +11,11 @@ import Logging
 import Memberlist
 
 /// Reads the settings again at SIGHUP, and applies those that need no restart.
+///
+/// A reload applies to open connections too. Long polls that needed a removed token, permission,
+/// origin or hostname are rejected; streams and running requests lose their connection, though
+/// their work may still be done. A changed per-connection HTTP limit closes each connection after
+/// its next response.
 extension Daemon {
     /// Reads the files of settings, on a thread of its own.
     ///

@@ -67,7 +67,7 @@ extension StartFailure {
         guard let holder = node.readiness.nameHolder else { return nil }
         let text = FailureText(
             "the cluster knows another member by the name \(node.snapshot.localName), at \(holder)",
-            nextStep: "start this node with another --name, or stop that member for good and "
+            nextStep: "start this node with another --name, or stop that member permanently and "
                 + "remove it from the cluster"
         )
         self.init(sentence: text.sentence, exitStatus: .nameTaken)

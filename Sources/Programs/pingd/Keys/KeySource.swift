@@ -67,7 +67,8 @@ enum KeySource: Equatable {
                 + "one would split the cluster",
             nextStep: "if the cluster has a key, set PINGD_JOIN to the line of pingctl invite. If "
                 + "not, set PINGD_KEY on every host to one key of pingctl keys generate, add "
-                + "--gossip-insecure beside Go or Serf members, and restart all nodes together"
+                + "--gossip-insecure if there are Go or Serf members, and restart all nodes "
+                + "together"
         )
     }
 }

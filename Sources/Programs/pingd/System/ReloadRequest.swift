@@ -69,8 +69,8 @@ struct ReloadRequest: Equatable, Sendable {
             return info._sifields._rt.si_sigval.sival_int == reloaded
         }
         throw StartFailure(
-            sentence: "process \(process) has not answered within \(timeoutSeconds) s; see its "
-                + "log for the result",
+            sentence: "process \(process) did not respond within \(timeoutSeconds) s; see its log "
+                + "for the result",
             exitStatus: .nobodyReached
         )
     }
