@@ -303,7 +303,7 @@ let testGroups: KeyValuePairs<String, [Target]> = [
         tests("Journal", "JobStorage", "JobSimulation", "journal-writer"),
         // A test target, so that it and its users see what is internal.
         .testTarget(name: "GatewayTestSupport", dependencies: ["Gateway", "TestNodes"]),
-        tests("Gateway", "GatewayTestSupport"),
+        tests("Gateway", "GatewayTestSupport", "pingd", "pingctl"),
         tests("GatewayCluster", "GatewayTestSupport"),
         tests("GatewayMessages", "GatewayTestSupport"),
         tests("GatewayJobs", "GatewayTestSupport"),

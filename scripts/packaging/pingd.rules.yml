@@ -5,7 +5,7 @@
 #
 # The nodes judge, and these rules only give names to their findings. An error of pingctl status
 # is critical (act now), and a warning is a warning (act today). A finding that has no rule of its
-# own fires one of the last two, so keep the order. See docs/reference/metrics.md#alerts.
+# own fires one of the last two, so keep the order. See docs/operate/monitoring.md#alerts.
 
 groups:
   - name: pingd

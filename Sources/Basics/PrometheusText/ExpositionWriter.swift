@@ -30,7 +30,9 @@ package struct ExpositionWriter: Sendable {
         name = Array(description.name.utf8)
         isSkipped = !begun.insert(description.name).inserted
         guard !isSkipped else { return }
-        bytes += "# HELP \(description.name) \(Self.escaped(description.help))\n".utf8
+        let labels: String = description.labels.sorted().joined(separator: ", ")
+        let help: String = description.help + (labels.isEmpty ? "" : " Labels: \(labels).")
+        bytes += "# HELP \(description.name) \(Self.escaped(help))\n".utf8
         bytes += "# TYPE \(description.name) \(description.kind.rawValue)\n".utf8
     }
 
@@ -169,11 +171,20 @@ package struct MetricDescription: Equatable, Sendable {
     package let name: String
     package let kind: MetricKind
     package let help: String
+    /// The names of the labels, which the help line lists since a family may have no series yet.
+    private(set) var labels: [String] = []
 
     package init(_ name: String, _ kind: MetricKind, _ help: String) {
         self.name = name
         self.kind = kind
         self.help = help
+    }
+
+    /// The same family, with these labels.
+    package func by(_ labels: [String]) -> Self {
+        var labelled = self
+        labelled.labels = labels
+        return labelled
     }
 }
 

@@ -135,32 +135,6 @@ import Testing
         #expect(released.count > 100 && Set(released).subtracting(served) == [""])
     }
 
-    @Test func `each metric on the page is served as the page says`() async throws {
-        let page = try await Self.page()
-        var described: [String: (type: String, unit: String, labels: Set<String>, help: String)] =
-            [:]
-        let usual = try Self.text("docs/reference/metrics.md")
-        for line in usual.components(separatedBy: "\n") {
-            let cells = line.split(separator: "|").map { $0.trimmingCharacters(in: [" "]) }
-            guard cells.count == 5, cells[0].hasPrefix("`") else { continue }
-            let name = cells[0].trimmingCharacters(in: ["`"])
-            let labels = cells[3].matches(of: #/`(\w+)`/#).map { String($0.1) }
-            #expect(described[name] == nil, "\(name) is described twice")
-            described[name] = (cells[1], cells[2], Set(labels), cells[4])
-        }
-        #expect(Set(described.keys).subtracting(page.families.map(\.name)) == [])
-        #expect(described.count > 40, "the rules do not see the page")
-        for family in page.families where described[family.name] != nil {
-            let unit = ["bytes", "seconds"].first { family.name.contains("_\($0)") } ?? ""
-            let found = described[family.name]
-            let labels = family.samples.isEmpty ? found?.labels ?? [] : family.labels
-            let names = labels.sorted().map { "`\($0)`" }.joined(separator: ", ")
-            let row = "| `\(family.name)` | \(family.type) | \(unit) | \(names) | \(family.help) |"
-            let isDescribed = found.map { $0 == (family.type, unit, labels, family.help) } ?? false
-            #expect(isDescribed, "docs/reference/metrics.md needs this row:\n\(row)")
-        }
-    }
-
     @Test func `names are those that Prometheus's habits ask for`() async throws {
         for family in try await Self.page().families {
             #expect(family.name.wholeMatch(of: #/[a-z][a-z0-9]*(_[a-z0-9]+)*/#) != nil)

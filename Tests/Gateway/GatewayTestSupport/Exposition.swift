@@ -24,6 +24,16 @@ struct Exposition {
 
         /// Names of the labels that any of its values has, but for bounds of buckets.
         var labels: Set<String> { Set(samples.flatMap(\.labels.keys)).subtracting(["le"]) }
+
+        /// The help text without its list of labels.
+        var meaning: String { String(help.split(separator: " Labels: ")[0]) }
+
+        /// The labels that the help text lists, in alphabetical order.
+        var declaredLabels: [String] {
+            help.split(separator: " Labels: ").dropFirst().flatMap { list in
+                list.dropLast().split(separator: ", ").map(String.init)
+            }
+        }
     }
 
     private struct Series: Hashable {
@@ -123,5 +133,12 @@ struct Exposition {
 }
 
 extension ServedNode {
-    func metrics() throws -> Exposition { try Exposition(try ask("GET /metrics").body) }
+    /// Also checks the labels that each family declares, which the reference of metrics shows.
+    func metrics() throws -> Exposition {
+        let page = try Exposition(try ask("GET /metrics").body)
+        for family in page.families where !family.samples.isEmpty {
+            #expect(family.labels.sorted() == family.declaredLabels, "\(family.name)")
+        }
+        return page
+    }
 }

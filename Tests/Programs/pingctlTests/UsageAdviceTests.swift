@@ -50,7 +50,7 @@ import Testing
         let page = try Self.text(of: "docs/reference/errors.md")
         let table = page.components(separatedBy: "\n## ").first { $0.hasPrefix("Codes\n") }
         let codes = try #require(table).split(separator: "\n")
-            .compactMap { $0.firstMatch(of: /^\| `([a-z-]+)` \|/).map { String($0.1) } }
+            .compactMap { $0.firstMatch(of: /^`([a-z-]+)` \|/).map { String($0.1) } }
         #expect(codes.count > 50)
         for code in codes { #expect(ProblemAdvice.knows(code), "\(code)") }
     }

@@ -207,6 +207,6 @@ extension Problem {
     fileprivate static func deathNotConfirmed(_ name: String) -> Problem {
         let detail: String =
             "No other member answers, so \"\(name)\" may be alive."
-        return Problem(.serviceUnavailable, Problem.membersNotKnown.body.code, detail)
+        return Problem(.serviceUnavailable, .membersNotKnown, detail)
     }
 }

@@ -118,6 +118,10 @@ struct MemberRules: Sendable {
     }
 
     /// Names the join addresses that have never answered, unless a member is or was there.
+    ///
+    /// Two parts of a cluster that have never met each look complete. An address that refuses
+    /// connections counts too, because a firewall may reject them. `joins` has no name that does
+    /// not resolve, nor, once the node has joined, a refusing address on its own host.
     func gaps(in joins: [String: String]) -> [String] {
         guard !joins.isEmpty else { return [] }
         let silent: [String] = Set(joins.keys.filter { members.alive(at: $0).isEmpty })

@@ -214,7 +214,7 @@ private struct JobsRequest {
 
     private mutating func append(_ content: JobContent, _ options: JobChoices) throws(Problem) {
         func tooLarge(_ detail: String, limit: Int) -> Problem {
-            Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)
+            Problem(.contentTooLarge, .payloadTooLarge, detail).with(\.limit, limit)
         }
         guard content.payload.count <= JobContent.payloadLimit else {
             let limit = JobContent.payloadLimit

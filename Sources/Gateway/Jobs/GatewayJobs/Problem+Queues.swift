@@ -23,7 +23,7 @@ extension Problem {
 
     static let noHolder = Problem(
         .serviceUnavailable,
-        "no-holder",
+        .noHolder,
         "No live member holds queues, so nothing was done; start a node with "
             + "--data-dir, or resume a drained one.",
         retry: .afterOneSecond
@@ -36,7 +36,7 @@ extension Problem {
             "\(subject) has answered; the request may have been carried out. pingctl doctor "
             + "looks for the cause."
         let retry: Retry = isSafe ? .afterOneSecond : .useless
-        return Problem(.serviceUnavailable, "holder-unavailable", detail, retry: retry)
+        return Problem(.serviceUnavailable, .holderUnavailable, detail, retry: retry)
             .with(\.members, members.isEmpty ? nil : members)
     }
 
@@ -46,7 +46,7 @@ extension Problem {
             "The disk of \"\(member)\" is so full that it cannot change or delete jobs; free 4 MiB "
             + "there. The request may have been carried out in part."
         let retry: Retry = isSafe ? .afterOneSecond : .useless
-        return Problem(.serviceUnavailable, "holder-unavailable", detail, retry: retry)
+        return Problem(.serviceUnavailable, .holderUnavailable, detail, retry: retry)
             .with(\.members, [member])
     }
 
@@ -56,12 +56,12 @@ extension Problem {
             ? "The node is stopping; ask again later, or ask another node."
             : "The node is stopping; the request may have been carried out."
         let retry: Retry = isSafe ? .afterOneSecond : .useless
-        return Problem(.serviceUnavailable, "node-stopped", detail, retry: retry)
+        return Problem(.serviceUnavailable, .nodeStopped, detail, retry: retry)
     }
 
     static let noDiskForJobs = Problem(
         .conflict,
-        "no-journal",
+        .noJournal,
         "This node stores no jobs; for that, start it with --data-dir and without --no-lanes."
     )
 
@@ -69,7 +69,7 @@ extension Problem {
         let detail: String =
             "Nothing was done, because the earlier pingd at \(list(members)) cannot do this; "
             + "upgrade every node with --data-dir, or forget those that are gone."
-        return Problem(.conflict, "holder-outdated", detail).with(\.members, members)
+        return Problem(.conflict, .holderOutdated, detail).with(\.members, members)
     }
 
     /// - `notKnown`: the members that could not be asked.
@@ -77,17 +77,17 @@ extension Problem {
         guard notKnown.isEmpty else {
             let detail: String =
                 "The job is not known: it may be at \(list(notKnown)), which could not be asked."
-            return Problem(.serviceUnavailable, "job-not-known", detail, retry: .possible)
+            return Problem(.serviceUnavailable, .jobNotKnown, detail, retry: .possible)
                 .with(\.members, notKnown)
         }
         let detail: String =
             "The queue \(queue) has no such job; a finished one is forgotten after a minute."
-        return Problem(.notFound, "job-not-found", detail)
+        return Problem(.notFound, .jobNotFound, detail)
     }
 
     static let leaseExpired = Problem(
         .conflict,
-        "lease-expired",
+        .leaseExpired,
         "The lease is over, so nothing was changed. The job is finished, is a dead letter, or runs "
             + "again; ask for a longer lease, or extend it sooner."
     )
@@ -99,7 +99,7 @@ extension Problem {
             + "holder has not confirmed them. Repeat the request only with an Idempotency-Key."
         return Problem(
             .serviceUnavailable,
-            "copy-missing",
+            .copyMissing,
             detail,
             retry: hasKey ? .possible : .useless
         )
@@ -114,7 +114,7 @@ extension Problem {
     ) -> Problem {
         func full(_ subject: String, _ step: String) -> Problem {
             let detail = "\(subject), so nothing was stored; \(step)."
-            return Problem(.insufficientStorage, "queue-full", detail, retry: .possible)
+            return Problem(.insufficientStorage, .queueFull, detail, retry: .possible)
                 .with(\.members, [member])
         }
         let step = "run workers, discard dead letters, or raise --queue-bytes of \"\(member)\""
@@ -122,13 +122,13 @@ extension Problem {
         case .keyReused:
             Problem(
                 .unprocessableContent,
-                "idempotency-key-reused",
+                .idempotencyKeyReused,
                 "This Idempotency-Key belongs to jobs with other payloads; use a new key."
             ).with(\.messages, limit)
         case .tooFewHolders:
             Problem(
                 .serviceUnavailable,
-                "too-few-holders",
+                .tooFewHolders,
                 "Only \"\(member)\" can store jobs now, so nothing was stored; start another "
                     + "node with --data-dir, or leave out minCopies.",
                 retry: .afterOneSecond

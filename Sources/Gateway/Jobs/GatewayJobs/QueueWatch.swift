@@ -48,6 +48,11 @@ package struct QueueReport: Sendable {
 }
 
 /// Counts queues for `GET /metrics`, `status` and `doctor`, and asks no more members than needed.
+///
+/// `status` and `doctor` judge each queue once. `status --local` judges the queues that the node
+/// serves, and up to 1,000 to which its clients have added jobs. It queries their holders, whose
+/// responses may be 2 s old, and forgets a queue that it finds empty. Among more than 128 members
+/// with a disk, `status` does the same, and takes the other queues from their holders' findings.
 package final class QueueWatch: Sendable {
     /// One question to the holders of some queues.
     private struct Inquiry: Sendable {

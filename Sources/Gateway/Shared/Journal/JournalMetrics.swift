@@ -10,13 +10,19 @@ extension JournalStatistics {
             "Copies of durable messages waiting for their recipient.",
             named: .outboxMessages
         ) { $0.outboxMessages },
-        .gauge("outbox_held_bytes", "Bytes of those copies.", named: .outboxBytes) {
+        .gauge(
+            "outbox_held_bytes",
+            "Bytes of the durable messages waiting for their recipient.",
+            named: .outboxBytes
+        ) {
             $0.outboxBytes
         },
-        .gauge("inbox_owed_messages", "Messages of the inbox that wait for a reader.") {
+        .gauge("inbox_owed_messages", "Inbox messages waiting for a reader.") {
             $0.backlog.total.messages
         },
-        .gauge("inbox_owed_bytes", "Bytes of those messages.") { $0.backlog.total.bytes },
+        .gauge("inbox_owed_bytes", "Bytes of the inbox messages waiting for a reader.") {
+            $0.backlog.total.bytes
+        },
         .gauge("inbox_dead_letters", "Dead letters that wait to be retried or discarded.") {
             $0.deadLetters
         },

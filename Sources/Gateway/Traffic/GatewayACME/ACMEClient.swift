@@ -169,6 +169,7 @@ actor ACMEClient {
             case .failed(let failure): throw failure
             case .ready(let account):
                 if account.key != former.key {
+                    // The order continues with the new account.
                     logger.notice("the CA no longer knows the account, so a new one was made")
                 }
                 await store(account)

@@ -46,7 +46,7 @@ package final class CertificateDriver: NodeFeature {
                 .init("failed", named: "acme-failed") { $0.failed },
             ]
         ),
-        .gauge("acme_hosts_failing", "Hosts whose certificate cannot be got or renewed.") {
+        .gauge("acme_hosts_failing", "Hostnames whose certificate cannot be obtained or renewed.") {
             $0.facts.failing.count
         },
     ]

@@ -170,6 +170,7 @@ struct CertificateSharing: Sendable {
             )
         } catch {
             state.change { $0.table.update(host) { $0.refused[peer] = offered.fingerprint } }
+            // The present one stays in use. Suspect that gateway's clock or settings.
             logger.warning(
                 "a gateway's certificate was refused",
                 metadata: ["host": "\(host)", "from": "\(peer)", "reason": "\(error.words)"]

@@ -82,11 +82,11 @@ struct CertificatesRoute: Sendable {
 extension Problem {
     static func unknownHost(_ host: String, gateways: [String]) -> Problem {
         let hint = gateways.isEmpty ? "" : " Ask a gateway: \(gateways.inWords)."
-        return Problem(.notFound, "unknown-host", "This node does not publish \"\(host)\".\(hint)")
+        return Problem(.notFound, .unknownHost, "This node does not publish \"\(host)\".\(hint)")
     }
 
     static func notOrdered(_ host: String, _ reason: String) -> Problem {
-        Problem(.conflict, "not-ordered", "pingd orders nothing for \(host): \(reason).")
+        Problem(.conflict, .notOrdered, "pingd orders nothing for \(host): \(reason).")
     }
 }
 

@@ -92,7 +92,7 @@ final class DNSResponder: Sendable {
     static let metrics: [Metric<Counts>] = [
         .counter(
             "dns_responses",
-            "Responses to DNS queries, by their code.",
+            "Responses to DNS queries.",
             by: "code",
             series: [
                 series("noerror", .noError), series("nxdomain", .noSuchName),
@@ -100,10 +100,10 @@ final class DNSResponder: Sendable {
                 series("formerr", .formatError), series("notimp", .notImplemented),
             ]
         ),
-        .counter("dns_truncated", "DNS responses that lacked room for their records.") {
+        .counter("dns_truncated", "Truncated DNS responses.") {
             $0.truncated
         },
-        .counter("dns_dropped", "DNS messages that were broken or no queries.") { $0.dropped },
+        .counter("dns_dropped", "DNS messages that were malformed or not queries.") { $0.dropped },
     ]
 
     private let zone: ClusterZone

@@ -131,7 +131,7 @@ extension ServerStatistics {
         },
         .counter(
             "http_connections_refused",
-            "HTTP connections refused with 503 or closed, by reason.",
+            "HTTP connections rejected with 503 or closed; they count as no request.",
             by: "reason",
             series: [
                 .init("too-many", named: .connectionsRefused) { $0.connectionsRefused },
@@ -142,7 +142,7 @@ extension ServerStatistics {
         ),
         .counter(
             "http_connections_cut",
-            "HTTP connections closed without a response, by reason.",
+            "HTTP connections closed without a response.",
             by: "reason",
             series: [
                 .init("idle", named: "http-idle-timeouts") { $0.idleTimeouts },
@@ -161,7 +161,7 @@ extension ServerStatistics {
         },
         .counter(
             "http_proxy_header_failures",
-            "Connections of a balancer closed for their PROXY header, by reason.",
+            "Connections closed for a missing or invalid PROXY header.",
             by: "reason",
             series: [
                 .init("malformed", named: "http-proxy-headers-malformed") {
@@ -179,11 +179,11 @@ extension ServerStatistics {
         ) { $0.pipelinesHeld },
         .counter(
             "http_malformed_requests",
-            "Malformed requests, by reason.",
+            "Malformed requests.",
             by: "reason",
             prefix: "http-faults-"
         ) { $0.faults },
-        .gauge("http_parked_requests", "Long polls waiting for news.", named: "http-parked") {
+        .gauge("http_parked_requests", "Long polls that are waiting.", named: "http-parked") {
             $0.parked
         },
         .gauge("http_streams", "Event streams open now.") { $0.streams },
@@ -194,16 +194,19 @@ extension ServerStatistics {
     ]
 
     private static let http2: [Metric<Self>] = [
-        .counter("http2_connections", "Connections on which a visitor has chosen HTTP/2.") {
+        .counter("http2_connections", "Connections that negotiated HTTP/2.") {
             $0.http2Connections
         },
         .counter(
             "http2_goaways",
-            "Connections of HTTP/2 ended for their client's conduct, by reason.",
+            "HTTP/2 connections closed because the client misbehaved.",
             by: "reason",
             prefix: "http2-goaways-"
         ) { $0.http2Faults },
-        .counter("http2_streams_refused", "Streams of HTTP/2 beyond the limits for visitors.") {
+        .counter(
+            "http2_streams_refused",
+            "HTTP/2 streams rejected by the public listeners' limits."
+        ) {
             $0.http2StreamsRefused
         },
     ]

@@ -19,7 +19,7 @@ struct CallCounts {
     static let metrics: [Metric<Self>] = [
         .counter(
             "calls",
-            "Calls, by who made them: this node or others.",
+            "Calls made by this node or by others.",
             by: "by",
             series: [
                 .init("self", named: "calls-made") { $0.made },
@@ -28,7 +28,7 @@ struct CallCounts {
         ),
         .counter(
             "calls_failed",
-            "Calls of this node that failed, by reason.",
+            "Calls of this node that failed.",
             by: "reason",
             prefix: "calls-failed-"
         ) { $0.failed },

@@ -96,8 +96,7 @@ final class LinkTester {
     }
 }
 
-/// One link test: pings over UDP, small and large, and two pings over TCP
-/// (docs/reference/findings.md).
+/// One link test: pings over UDP, small and large, and two pings over TCP.
 private final class RunningLinkTest {
     /// Requests that may wait for one link test.
     private static let waiterLimit: Int = 256

@@ -38,28 +38,28 @@ extension LanePool {
             $0.peers.count
         },
         .gauge("lanes_open", "Lanes with an open connection.") { $0.openLanes },
-        .gauge("lanes_detoured", "Lanes that lead through a third member.") {
+        .gauge("lanes_detoured", "Lanes relayed by a third member.") {
             $0.peers.values.count { $0.lane.relay != nil }
         },
-        .gauge("lanes_unreachable", "Lanes that find no route to a living member.") {
+        .gauge("lanes_unreachable", "Lanes with no route to a live member.") {
             $0.peers.values.count { $0.route == .unreachable && $0.lane.dialer.isPeerAlive }
         },
         .gauge("lanes_relayed", "Connections of other members that this node relays.") {
             $0.relay.count
         },
-        .gauge("lane_window_bytes", "Memory that grown windows of bodies may take.") {
+        .gauge("lane_window_bytes", "Memory that enlarged flow-control windows may use.") {
             $0.budget.lentBytes
         },
         .counter("lane_detours", "Connections that opened through a third member.") {
             $0.counts.detours
         },
-        .counter("lane_dial_backs", "Dials that a peer has asked for.") { $0.counts.dialledBack },
+        .counter("lane_dial_backs", "Dials that a peer has requested.") { $0.counts.dialledBack },
         .counter("lane_relayed_bytes", "Bytes that this node has relayed for other members.") {
             $0.counts.relayedBytes
         },
         .counter(
             "lane_connections",
-            "Connections of lanes, by event.",
+            "Lane connections dialled by this node, answered by it, or opened for traffic.",
             by: "event",
             series: [
                 .init("dialled", named: "lane-connections-dialled") { $0.counts.dialled },
@@ -69,13 +69,13 @@ extension LanePool {
         ),
         .counter(
             "lane_openings_refused",
-            "Peers whose lane was refused, by reason.",
+            "Rejected attempts to open a lane.",
             by: "reason",
             prefix: "lane-refused-"
         ) { $0.counts.refused },
         .counter(
             "lane_connections_ended",
-            "Connections of lanes that ended, by reason.",
+            "Lane connections that closed.",
             by: "reason",
             prefix: "lane-ended-"
         ) { $0.counts.ended },
@@ -92,7 +92,7 @@ extension LanePool {
         ),
         .counter(
             "lane_transferred_bytes",
-            "Bytes of lanes' connections, by direction.",
+            "Bytes transferred over lanes.",
             by: "direction",
             series: [
                 .init("sent", named: "lane-bytes-sent") { $0.counts.bytesSent },
@@ -101,7 +101,7 @@ extension LanePool {
         ),
         .counter(
             "lane_repeated_frames",
-            "Repeated frames that were left out.",
+            "Duplicate frames that were dropped.",
             named: "lane-frames-repeated"
         ) { $0.repeatedFrames },
     ]

@@ -17,7 +17,8 @@ extension MembershipStatistics {
         ) { $0.degradedProbes }.exported(as: "degraded.probe"),
         .counter(
             "probe_outcomes",
-            "Probes by result.",
+            "Probes that were answered in time (direct), indirectly or too late (late), "
+                + "only over TCP (stream), or not at all (failed).",
             by: "outcome",
             series: [
                 .init("direct", named: "acks-direct") { $0.directAcks },
@@ -27,10 +28,10 @@ extension MembershipStatistics {
             ]
         ),
         .counter("relays_served", "Pings sent on behalf of other members.") { $0.relaysServed },
-        .counter("crash_checks", "Members that were checked for a crash, as after a lane ended.") {
+        .counter("crash_checks", "Checks for a crashed member, such as after its lane closed.") {
             $0.crashChecks
         },
-        .counter("crashes", "Members that this node declared dead because their port refused.") {
+        .counter("crashes", "Members declared dead because their port refused connections.") {
             $0.crashes
         },
         .counter("refutations", "Suspicions about this node that it refuted.", named: .refutations)
@@ -73,7 +74,7 @@ extension MembershipStatistics {
             named: "dead-accepted"
         ) { $0.deadAccepted }.exported(as: "msg.dead"),
         .counter("merges", "States of peers that were merged into the member table.") { $0.merges },
-        .counter("merges_refused", "States of peers that were refused.") { $0.mergesRefused },
+        .counter("merges_refused", "States of peers that were rejected.") { $0.mergesRefused },
         .counter(
             "members_forgotten",
             "Members removed from gossip's table some time after they died or left."
@@ -84,7 +85,7 @@ extension MembershipStatistics {
         },
         .counter(
             "name_takeovers",
-            "Attempts to take over a dead member's name, by result.",
+            "Attempts to take over a dead member's name.",
             by: "verdict",
             series: [
                 .init("granted", named: "name-takeovers") { $0.takeovers },
@@ -130,7 +131,7 @@ extension Participant {
         }.exported(as: "health.score"),
         .gauge(
             "node_instances",
-            "Members by their state.",
+            "Members in gossip's table, which keeps dead ones for only about 30 s.",
             by: "node_state",
             series: MemberState.allCases.map { state in
                 .init("\(state)", named: .members("\(state)")) { $0.count(of: state) }

@@ -46,7 +46,7 @@ extension NodeCounters {
     private static let packets: [Metric<Self>] = [
         .counter(
             "gossip_packets",
-            "Packets, by direction.",
+            "Gossip packets.",
             by: "direction",
             series: [
                 .init("received", named: "packets-received") { $0[.packetsReceived] },
@@ -97,7 +97,7 @@ extension NodeCounters {
         ) { $0[.streamsFailed] },
         .counter(
             "gossip_streams_cut",
-            "Peers' TCP connections that ended early, by reason.",
+            "Peers' TCP connections that closed early.",
             by: "reason",
             series: [
                 .init("too-many", named: "streams-refused") { $0[.streamsRefused] },
@@ -141,7 +141,7 @@ extension NodeCounters {
         ) { $0[.messageBytesSent] },
         .counter(
             "messages_received",
-            "Messages of applications received, by carrier.",
+            "Application messages received.",
             by: "carrier",
             series: [
                 .init("packet", named: "user-packets-received") { $0[.userPacketsReceived] },
@@ -149,7 +149,7 @@ extension NodeCounters {
                 .init("lane", named: "lane-messages-received") { $0[.laneMessagesReceived] },
             ]
         ),
-        .counter("broadcasts_relayed", "Broadcasts of another program that were passed on.") {
+        .counter("broadcasts_relayed", "Broadcasts of other implementations that were relayed.") {
             $0[.broadcastsRelayed]
         },
     ]
@@ -185,7 +185,7 @@ struct MessageCounts {
 
     static let metric: Metric<Self> = .counter(
         "gossip_messages",
-        "Messages by type, direction and carrier.",
+        "Gossip messages; a compound counts, and so does each part.",
         by: "direction",
         "carrier",
         "type",

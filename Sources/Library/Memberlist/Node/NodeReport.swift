@@ -105,25 +105,26 @@ extension NodeLoop {
     private static let ownMetrics: [Metric<NodeLoop>] = [
         .counter(
             "gossip_packets_overrun",
-            "Packets that the system dropped because the node read too slowly.",
+            "Packets that the kernel dropped because the node read too slowly.",
             named: .packetsOverrun
         ) { $0.packets.overruns },
         .counter(
             "members_refused",
-            "Members that were refused, by reason.",
+            "Members that were rejected.",
             by: "reason",
             prefix: "refused-member-"
         ) { $0.participant.refusedMembers.counts },
         .counter("serf_messages_repeated", "Repeated messages of a Serf cluster.") {
             $0.serf.participant?.repetitions ?? 0
         },
-        .gauge("queue_depth", "Length of each queue.", by: "queue", series: queues),
+        .gauge("queue_depth", "Length of each internal queue.", by: "queue", series: queues),
         .gauge("inbound_stream_bytes", "Bytes buffered for peers' TCP connections.") {
             $0.inbound.bytesHeld
         },
         .counter(
             "dropped",
-            "Packets and messages that were dropped or could not be sent, by reason.",
+            "Dropped packets and messages. Reasons that begin with packet- or stream- "
+                + "point to a peer, and send- to this host; traffic-backlog means overload.",
             by: "reason",
             prefix: .dropped
         ) { $0.drops }.exported(as: "dropped"),
@@ -134,7 +135,7 @@ extension NodeLoop {
         ) { $0.pushPull.localStateBytes }.exported(as: "size.local"),
         .gauge(
             "quarantine",
-            "Addresses ignored at present because they sent malformed data.",
+            "Addresses currently ignored because they sent malformed data.",
             by: "kind",
             series: [
                 .init("packet", named: "quarantined-packet-sources") {
@@ -152,6 +153,8 @@ extension NodeLoop {
         Distribution.allCases.map { $0.metric.of { (node: NodeLoop) in node.distributions } }
         + Participant.metrics.map { $0.of { (node: NodeLoop) in node.participant } }
 
+    /// `calls` counts both ends of calls, `messages-…` copies of messages, and
+    /// `lane-copies-under-way` those without an acknowledgement.
     private static let queues: [Metric<NodeLoop>.Series] = [
         queue("broadcasts") { $0.participant.queuedBroadcasts },
         queue("user-broadcasts") { $0.participant.queuedUserBroadcasts },

@@ -29,7 +29,7 @@ struct DeliveryCounts {
 
     static let metric: Metric<Self> = .counter(
         "message_copies",
-        "Copies of messages, one for each recipient, by result.",
+        "Copies of messages, one per recipient. The outcome is sent, or an error code.",
         by: "carrier",
         "outcome",
         series: paths.flatMap(series)

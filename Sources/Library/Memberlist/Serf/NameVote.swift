@@ -52,6 +52,7 @@ struct NameVote {
                 metadata: metadata
             )
         } else {
+            // `asked` members had a vote, and only `known-here` of them chose this node.
             node.logger.error(
                 "most members know another node by this name; rename this one",
                 metadata: metadata

@@ -20,6 +20,7 @@ extension Daemon {
             )
         }
         if case let hosts = configuration.published.hostsAwaitingCertificate, !hosts.isEmpty {
+            // Their clients fail in the handshake until the file is corrected or removed.
             logger.warning(
                 "hosts are redirected to HTTPS, though their certificate is unusable",
                 metadata: ["hosts": "\(Self.names(hosts.sorted()))"]

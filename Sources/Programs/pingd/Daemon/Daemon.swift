@@ -325,6 +325,7 @@ struct Daemon: Sendable {
         do {
             try await node.leave(timeout: limit)
         } catch {
+            // Members that were not told declare the node dead instead.
             logger.warning(
                 "left, but some members may not know it yet",
                 metadata: ["reason": "\(error)"]

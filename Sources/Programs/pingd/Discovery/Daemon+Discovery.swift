@@ -69,6 +69,7 @@ extension Daemon {
             return
         }
         let reason = report.failures.first.map { "\($0.reason)" } ?? "it did not answer"
+        // It probably has another key or label. Retries are not logged.
         logger.warning(
             "a node of the local network could not be joined",
             metadata: ["address": "\(address)", "reason": "\(reason)"]

@@ -25,6 +25,7 @@ extension Daemon {
             guard configuration.given["keyring"] == nil, configuration.keyring.isEmpty else {
                 throw .configuration(quoting: "\(error.sentence) (--keyring)")
             }
+            // The next start may then have another key.
             logger.warning("the key is not saved", metadata: ["reason": "\(error.sentence)"])
         }
         return [key]

@@ -62,6 +62,7 @@ final class AccessLogWriter: Sendable {
                 state.withLock { if $0.file?.path == path { $0.file = next } }
                 logger.info("the access log was opened again", metadata: ["file": "\(path)"])
             } catch {
+                // The previous file still gets the lines.
                 logger.warning(
                     "the access log was not opened again",
                     metadata: ["reason": "\(error.sentence)"]

@@ -50,6 +50,7 @@ struct InheritedSockets: Sendable {
     /// The ports of the store are free when this returns, so that a changed address can take one.
     func closeUnused(by configuration: Configuration, _ logger: Logger) async -> [SocketAddress] {
         for name in unusable {
+            // The socket unit needs `ListenStream=` without `Accept=`.
             logger.warning(
                 "a descriptor that systemd passed is no listening socket, and is closed",
                 metadata: ["name": "\(name)"]
@@ -59,6 +60,7 @@ struct InheritedSockets: Sendable {
         for (place, isOfUnit) in closed {
             let metadata: Logger.Metadata = ["address": "\(place.address)"]
             if isOfUnit {
+                // Clients of that address wait in vain.
                 logger.warning("no setting uses a socket that systemd passed", metadata: metadata)
             } else {
                 logger.info("a listener of the former process is closed", metadata: metadata)

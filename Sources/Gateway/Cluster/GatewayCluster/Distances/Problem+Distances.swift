@@ -11,7 +11,7 @@ extension Problem {
     static func noCoordinate(_ member: String) -> Problem {
         let detail =
             "This node does not know the coordinate of \"\(member)\" yet, or the member has none."
-        return Problem(.notFound, "no-round-trip", detail, retry: .possible)
+        return Problem(.notFound, .noRoundTrip, detail, retry: .possible)
             .with(\.members, [member])
     }
 
@@ -20,14 +20,14 @@ extension Problem {
         let detail =
             "The round trip between \"\(one)\" and \"\(other)\" is unknown: neither is a pingd "
             + "node that probed the other lately."
-        return Problem(.notFound, "no-round-trip", detail, retry: .possible)
+        return Problem(.notFound, .noRoundTrip, detail, retry: .possible)
             .with(\.members, [one, other])
     }
 
     /// No other member that is alive has the tags that a request names.
     static let noMemberWithTags = Problem(
         .notFound,
-        "unknown-member",
+        .unknownMember,
         "No other live member has these tags; nothing was done.",
         retry: .possible
     )

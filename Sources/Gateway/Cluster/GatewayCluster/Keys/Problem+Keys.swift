@@ -8,7 +8,7 @@ import HTTPServer
 /// Changes of the keys that concern other members.
 extension Problem {
     static func keyOfNobody(_ id: String) -> Problem {
-        Problem(.notFound, "unknown-key", "No member has a key with the id \(id).")
+        Problem(.notFound, .unknownKey, "No member has a key with the id \(id).")
     }
 
     /// After the change, some members would not understand the others.
@@ -36,14 +36,14 @@ extension Problem {
             "Nothing was changed, because some members could not read the others' messages: "
             + reasons.joined(separator: "; ")
             + ". To change the keys anyway, use force=true (pingctl --force)."
-        return Problem(.conflict, "members-cut-off", detail, retry: .possible)
+        return Problem(.conflict, .membersCutOff, detail, retry: .possible)
             .with(\.members, (concerned + unheard).sorted())
     }
 
     /// Another key would take the node away from its members, with their jobs and messages.
     package static let hasMembers = Problem(
         .conflict,
-        "has-members",
+        .hasMembers,
         "This node has had other members, so it keeps its key; nothing was changed. To add a new "
             + "host, run pingctl invite here, and pingctl join - there. To move this node, run "
             + "pingctl leave, empty its data directory, and start it with PINGD_JOIN."
@@ -52,7 +52,7 @@ extension Problem {
     /// Too many queries of this node are under way.
     static let tooManyKeyChanges = Problem(
         .tooManyRequests,
-        "overloaded",
+        .overloaded,
         "Too many queries of this node are in progress; nothing was changed.",
         retry: .afterOneSecond
     )

@@ -262,7 +262,7 @@ extension Problem {
         let detail =
             "The tags would have \(bytes) bytes, \(reserved) of them used by pingd itself; the "
             + "limit is \(limit)."
-        return Problem(.contentTooLarge, "metadata-too-large", detail)
+        return Problem(.contentTooLarge, .metadataTooLarge, detail)
             .with(\.limit, limit).with(\.bytes, bytes).with(\.left, left)
     }
 }

@@ -17,27 +17,27 @@ extension Problem {
         case .notCapable:
             let detail =
                 "\"\(member)\" cannot be called: it does not run pingd, or has --no-lanes."
-            return Problem(.badGateway, "no-lane", detail)
+            return Problem(.badGateway, .noLane, detail)
         case .unreachable:
             let detail = "\"\(member)\" could not be reached; nothing was done."
-            return Problem(.badGateway, "unreachable", detail, retry: .possible)
+            return Problem(.badGateway, .unreachable, detail, retry: .possible)
         case .busy:
             let detail = "\"\(member)\" has too many calls, or is restarting; nothing was done."
-            return Problem(.tooManyRequests, "busy", detail, retry: .afterOneSecond)
+            return Problem(.tooManyRequests, .busy, detail, retry: .afterOneSecond)
         case .unknownMethod:
             let detail =
                 "No program on \"\(member)\" serves the method \"\(method)\"; nothing was done."
-            return Problem(.notFound, "unknown-method", detail)
+            return Problem(.notFound, .unknownMethod, detail)
         case .invalidMethod(_, let limit): return .callTooLarge(limit: limit)
         case .requestTooLarge:
             let detail = "The body is larger than the member accepts."
-            return Problem(.contentTooLarge, "payload-too-large", detail)
+            return Problem(.contentTooLarge, .payloadTooLarge, detail)
         case .timedOut:
             let detail = "\"\(member)\" did not answer in time; the call may have been carried out."
-            return Problem(.gatewayTimeout, "deadline", detail)
+            return Problem(.gatewayTimeout, .deadline, detail)
         case .lost, .notWanted:
             let detail = "\"\(member)\" has lost the call, which may have been carried out."
-            return Problem(.badGateway, "call-lost", detail)
+            return Problem(.badGateway, .callLost, detail)
         case .failed(""):
             return .callFailed("The application at \"\(member)\" failed without a reason.")
         case .failed(let message): return .callFailed(message)
@@ -53,17 +53,17 @@ extension Problem {
     /// This node has ended while the member had the call, or before.
     static let stoppedDuringCall = Problem(
         .serviceUnavailable,
-        "node-stopped",
+        .nodeStopped,
         "The node has stopped; the request may have been carried out."
     )
 
     package static func callTooLarge(limit: Int) -> Problem {
         let detail = "The body is larger than \(limit) bytes, the limit of a call."
-        return Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)
+        return Problem(.contentTooLarge, .payloadTooLarge, detail).with(\.limit, limit)
     }
 
     static func callFailed(_ detail: String) -> Problem {
-        Problem(.badGateway, "application-failed", detail)
+        Problem(.badGateway, .applicationFailed, detail)
     }
 }
 
@@ -73,19 +73,19 @@ extension Problem {
         let detail =
             "The response of \"\(member)\" is larger than \(limit) bytes; ask for less, or ask it "
             + "directly."
-        return Problem(.badGateway, "answer-too-large", detail).with(\.limit, limit)
+        return Problem(.badGateway, .answerTooLarge, detail).with(\.limit, limit)
     }
 
     package static let doctorIsBusy = Problem(
         .tooManyRequests,
-        "overloaded",
+        .overloaded,
         "Another examination of the members is in progress; try again when it has ended.",
         retry: .afterOneSecond
     )
 
     static let tooManyReads = Problem(
         .tooManyRequests,
-        "overloaded",
+        .overloaded,
         "This node already waits for too many responses of other members.",
         retry: .afterOneSecond
     )
@@ -109,19 +109,19 @@ extension Problem {
             let detail =
                 "\"\(member)\" cannot get proxied requests: it does not run pingd, or has "
                 + "--no-lanes."
-            return Problem(.badGateway, "no-lane", detail)
+            return Problem(.badGateway, .noLane, detail)
         case .unreachable:
             let detail = "\"\(member)\" could not be reached; nothing was done."
-            return Problem(.badGateway, "unreachable", detail, retry: .possible)
+            return Problem(.badGateway, .unreachable, detail, retry: .possible)
         case .forgotten:
             let detail =
                 "\"\(member)\" has restarted, or the connection to it broke; the request may have "
                 + "been carried out."
-            return Problem(.badGateway, "call-lost", detail, retry: .ifSafe(isIdempotent))
+            return Problem(.badGateway, .callLost, detail, retry: .ifSafe(isIdempotent))
         case .deadline: return .proxyTimeout(member, isIdempotent: isIdempotent)
         case .cancelled:
             let detail = "The response of \"\(member)\" broke off."
-            return Problem(.badGateway, "broken-answer", detail)
+            return Problem(.badGateway, .brokenAnswer, detail)
         case .tooLarge: return .proxyHeadTooLarge
         case .overloaded: return .proxyBusy(member)
         case .stopped: return .stoppedDuringCall
@@ -140,7 +140,7 @@ extension Problem {
             let detail =
                 "\"\(member)\" has no application for proxied requests; start its pingd with "
                 + "--upstream, or update it."
-            return Problem(.notFound, "no-upstream", detail)
+            return Problem(.notFound, .noUpstream, detail)
         case .deadline: return .proxyTimeout(member, isIdempotent: isIdempotent)
         default: return .proxyBadAnswer(member)
         }
@@ -152,15 +152,15 @@ extension Problem {
         _ member: String,
         isIdempotent: Bool
     ) -> Problem {
-        let (status, code, retry): (HTTPStatus, String, Retry) =
+        let (status, code, retry): (HTTPStatus, ErrorCode, Retry) =
             switch refusal.code {
-            case .noUpstream: (.notFound, "no-upstream", .useless)
-            case .notAllowed: (.forbidden, "proxy-not-allowed", .useless)
-            case .unreachable: (.badGateway, "upstream-unreachable", .possible)
-            case .timeout: (.gatewayTimeout, "upstream-timeout", .ifSafe(isIdempotent))
-            case .broken: (.badGateway, "bad-upstream-answer", .useless)
-            case .overloaded: (.tooManyRequests, "upstream-overloaded", .possible)
-            case .invalidRequest: (.badRequest, "invalid-request", .useless)
+            case .noUpstream: (.notFound, .noUpstream, .useless)
+            case .notAllowed: (.forbidden, .proxyNotAllowed, .useless)
+            case .unreachable: (.badGateway, .upstreamUnreachable, .possible)
+            case .timeout: (.gatewayTimeout, .upstreamTimeout, .ifSafe(isIdempotent))
+            case .broken: (.badGateway, .badUpstreamAnswer, .useless)
+            case .overloaded: (.tooManyRequests, .upstreamOverloaded, .possible)
+            case .invalidRequest: (.badRequest, .invalidRequest, .useless)
             }
         return Problem(status, code, "\"\(member)\" reports: \(refusal.sentence)", retry: retry)
     }
@@ -168,7 +168,7 @@ extension Problem {
     /// `Via` names this node: the request has passed it before.
     package static let proxyLoop = Problem(
         HTTPStatus(508),
-        "loop-detected",
+        .loopDetected,
         "The request has passed this node before; an application sends it in a circle."
     )
 
@@ -176,25 +176,25 @@ extension Problem {
     package static func proxyElsewhere(_ address: String) -> Problem {
         let detail =
             "This node accepts requests to applications only at \(address) (--proxy-listen)."
-        return Problem(.misdirectedRequest, "misdirected-request", detail)
+        return Problem(.misdirectedRequest, .misdirectedRequest, detail)
     }
 
     package static let proxyHeadTooLarge = Problem(
         .requestHeaderFieldsTooLarge,
-        "head-too-large",
+        .headTooLarge,
         "The headers are too large to be passed between members: the limits are 512 headers, "
             + "64 KiB for one, and 128 KiB for all."
     )
 
     package static func proxyNotAlive(_ member: String) -> Problem {
         let detail = "\"\(member)\" is dead or has left; nothing was done."
-        return Problem(.conflict, "member-not-alive", detail, retry: .possible)
+        return Problem(.conflict, .memberNotAlive, detail, retry: .possible)
     }
 
     package static func proxyTimeout(_ member: String, isIdempotent: Bool) -> Problem {
         let detail =
             "\"\(member)\" did not respond in time; the request may have been carried out."
-        return Problem(.gatewayTimeout, "timeout", detail, retry: .ifSafe(isIdempotent))
+        return Problem(.gatewayTimeout, .timeout, detail, retry: .ifSafe(isIdempotent))
     }
 
     /// This node's own time is over; the member may have a longer one.
@@ -202,13 +202,13 @@ extension Problem {
         let detail =
             "\"\(member)\" did not respond within this node's --proxy-timeout; the request may "
             + "have been carried out."
-        return Problem(.gatewayTimeout, "timeout", detail, retry: .ifSafe(isIdempotent))
+        return Problem(.gatewayTimeout, .timeout, detail, retry: .ifSafe(isIdempotent))
     }
 
     /// The member's bytes are not a response.
     package static func proxyBadAnswer(_ member: String) -> Problem {
         let detail = "The response of \"\(member)\" is malformed."
-        return Problem(.badGateway, "broken-answer", detail)
+        return Problem(.badGateway, .brokenAnswer, detail)
     }
 
     /// `name` is that of a service or a member.
@@ -216,12 +216,12 @@ extension Problem {
         let detail: String =
             "This node has too many open requests to \"\(name)\" (--proxy-streams, or its limit "
             + "of open files); nothing was done."
-        return Problem(.tooManyRequests, "overloaded", detail, retry: .afterOneSecond)
+        return Problem(.tooManyRequests, .overloaded, detail, retry: .afterOneSecond)
     }
 
     package static func proxyBusy(_ member: String) -> Problem {
         let detail = "\"\(member)\" has too many requests; nothing was done."
-        return Problem(.tooManyRequests, "overloaded", detail, retry: .possible)
+        return Problem(.tooManyRequests, .overloaded, detail, retry: .possible)
     }
 }
 

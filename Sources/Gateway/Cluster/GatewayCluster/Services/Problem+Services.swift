@@ -16,7 +16,7 @@ extension Problem {
         let hint = nearest.map { "; the nearest name is \"\($0)\"" } ?? ""
         return Problem(
             .notFound,
-            "unknown-service",
+            .unknownService,
             "No member has the service \"\(name)\"\(hint)."
         )
     }
@@ -27,13 +27,13 @@ extension Problem {
         let detail: String =
             "It is not known which instances the service \"\(service)\" has at "
             + "\(members.inWords); nothing was done."
-        return Problem(.serviceUnavailable, "instances-not-known", detail, retry: .afterOneSecond)
+        return Problem(.serviceUnavailable, .instancesNotKnown, detail, retry: .afterOneSecond)
             .with(\.members, named)
     }
 
     /// This node's instances exceed a limit, which `reason` names.
     static func notAnnounced(_ reason: String, limit: Int) -> Problem {
-        Problem(.conflict, "too-many-instances", "The node cannot announce that: \(reason).")
+        Problem(.conflict, .tooManyInstances, "The node cannot announce that: \(reason).")
             .with(\.limit, limit)
     }
 
@@ -45,7 +45,7 @@ extension Problem {
             named.map { InstanceBody($0).sentence } + (more > 0 ? ["And \(more) more."] : [])
         let summary = "The service \"\(service.name)\" has no healthy instance; nothing was done."
         let detail = ([summary] + reasons).joined(separator: " ")
-        return Problem(.serviceUnavailable, "no-healthy-instance", detail, retry: .afterOneSecond)
+        return Problem(.serviceUnavailable, .noHealthyInstance, detail, retry: .afterOneSecond)
             .with(\.members, Array(named).memberNames)
     }
 
@@ -53,7 +53,7 @@ extension Problem {
         let detail =
             "The service \"\(service)\" does not speak HTTP; use --forward, or an address that "
             + "GET /services/\(service) lists."
-        return Problem(.conflict, "service-not-http", detail)
+        return Problem(.conflict, .serviceNotHttp, detail)
     }
 
     /// Only other members have the service.
@@ -62,11 +62,11 @@ extension Problem {
         let detail =
             "This node has no instance of \"\(service.name)\"; ask the node of the instance: "
             + "\(members.inWords)."
-        return Problem(.notFound, "unknown-service", detail)
+        return Problem(.notFound, .unknownService, detail)
     }
 
     package static func serviceNotStarted(_ service: ServiceName) -> Problem {
         let detail = "The system gives no thread for the service \(service)."
-        return Problem(.serviceUnavailable, "overloaded", detail)
+        return Problem(.serviceUnavailable, .overloaded, detail)
     }
 }

@@ -9,6 +9,14 @@ import TextForms
 /// To gossip, a stopped member has left. Its tags still say what it did, and why it ended. No time
 /// ends such a loss: it lasts until enough members are seen to serve, or an operator ends it. A
 /// retired member is missed only if it was the last one: its sites and services were not retired.
+///
+/// A stopped member that is missed stays listed beyond `keep-left` and `keep-dead`. The leave of
+/// another implementation looks like a stop. An instance of `pingctl run` counts as stopped after
+/// SIGTERM, SIGHUP or exit code 0, but not after Ctrl-C, a persistent drain or its replacement.
+///
+/// With `--data-dir`, a node remembers its losses across a restart. If it returns with an empty
+/// directory, other members tell it which services it had, and these count as stopped. Its tags
+/// have the four newest losses, so with more the verdict is unknown while it is stopped.
 struct RedundancyRules {
     private(set) var promises: [PromiseCheck] = []
     private(set) var findings: [FindingBody] = []

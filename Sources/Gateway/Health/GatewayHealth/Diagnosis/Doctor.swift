@@ -13,6 +13,15 @@ import Reactor
 /// Asks the members for their views, and has them try their links in two rounds.
 ///
 /// `DoctorRun` decides who tries whom, and `DoctorReport` says what the results mean.
+///
+/// A link test is ordinary pings, so a member of any implementation can be tested. It sends about
+/// 25 kB within half a second: small and large pings, over UDP and TCP. Up to 64 members, all pairs
+/// are tested. In a larger cluster four members test each member, so a single broken link may go
+/// unnoticed. The second round repeats the links that lost something, at most 16 for each member,
+/// and adds those that members complain of.
+///
+/// A fault that pauses while the doctor runs is found only if probes have met it. Large packets
+/// from a member that cannot run tests are not tested.
 struct Doctor: Sendable {
     /// The longest time that a run takes.
     static let longest: Duration = .seconds(20)

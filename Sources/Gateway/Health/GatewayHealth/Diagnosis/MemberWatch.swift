@@ -10,6 +10,13 @@ import Reactor
 import Wire
 
 /// Finds the members that are in trouble, as this node sees them.
+///
+/// The causes are told apart by ordinary probes: a ping over UDP, then indirect pings and one over
+/// TCP. The evidence is each member's last 20 pings, and the restarts and outages of the last ten
+/// minutes. Each attempt to reconnect updates the cause of a death.
+///
+/// Some causes look the same from here: an exited process and a firewall that rejects; a host that
+/// is off and a cut network; another label and another application at the address.
 struct MemberWatch: Sendable {
     /// Sentences of evidence for one member.
     private static let sentences = 8

@@ -10,10 +10,13 @@ package final class ReloadReport: Sendable {
         .gauge("reload_failed", "1 if a setting or certificate was not loaded.") {
             $0.failure == nil ? 0 : 1
         },
-        .gauge("reload_refused_guard", "1 if that setting has a new guard of a site.") {
+        .gauge(
+            "reload_refused_guard",
+            "1 if a failed reload left a site's new access rule inactive."
+        ) {
             $0.lacksGuard ? 1 : 0
         },
-        .gauge("reload_needs_restart", "1 if a changed setting is not in force until a restart.") {
+        .gauge("reload_needs_restart", "1 if a changed setting needs a restart.") {
             $0.needsRestart ? 1 : 0
         },
     ]

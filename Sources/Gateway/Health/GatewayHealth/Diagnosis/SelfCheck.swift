@@ -17,6 +17,9 @@ import Reactor
 import Synchronization
 
 /// Finds everything that is wrong as far as this node alone can tell.
+///
+/// A node that is too busy to check itself within 2 s uses its last facts about its links. After 5
+/// s, `status` gets the last self-check. Both give their age, and are never "well".
 package struct SelfCheck: Sendable {
     /// What one self-check has found.
     struct Result: Sendable {

@@ -60,7 +60,7 @@ struct MetricsRoute: Sendable {
         var writer = ExpositionWriter(capacity: (48 + 2 * series) * 1_024)
         writeNode(found.report, to: &writer)
         let members = memberCounts
-        writer.begin(.gauge("pingd_members", "Members that GET /members lists, by state."))
+        writer.begin(.gauge("pingd_members", "Members that GET /members lists.").by(["state"]))
         for (state, count) in members { writer.sample(count, LabelText([("state", state)])) }
         roster.servicesSoFar.write(to: &writer)
         requests.write(to: &writer)
@@ -93,12 +93,14 @@ struct MetricsRoute: Sendable {
     }
 
     private func writeNode(_ report: NodeReport?, to writer: inout ExpositionWriter) {
-        writer.begin(.gauge("pingd_build_info", "Always 1; the label says which version runs."))
+        writer.begin(
+            .gauge("pingd_build_info", "Always 1; the label has the version.").by(["version"])
+        )
         writer.sample(1.0, LabelText([("version", version)]))
         writer.write(.gauge("pingd_node_ready", "1 if GET /readyz returns 200."), roster.isReady)
         guard access != nil else { return }
         let answered =
-            "1 if the node's thread answered this scrape; if 0, its series are missing."
+            "1 if the node's thread responded within 2 s; if 0, its series are missing."
         writer.write(.gauge("pingd_node_responding", answered), report != nil)
         let readiness = roster.readiness
         writer.write(
@@ -113,7 +115,7 @@ struct MetricsRoute: Sendable {
             readiness.isLeaving
         )
         let incarnation =
-            "This node's incarnation: it grows each time that the node refutes a suspicion."
+            "This node's incarnation, which grows when it refutes a suspicion."
         writer.write(
             .gauge("pingd_node_incarnation", incarnation),
             report.map { UInt64($0.incarnation) }
@@ -137,8 +139,9 @@ struct MetricsRoute: Sendable {
         _ measurements: ServerMeasurements?,
         to writer: inout ExpositionWriter
     ) {
-        let answered = "HTTP responses, by route, method and status."
-        writer.begin(.counter("pingd_http_requests", answered))
+        let answered =
+            "HTTP responses. The route is an API pattern, public, unmatched or malformed."
+        writer.begin(.counter("pingd_http_requests", answered).by(["route", "method", "code"]))
         let requests = measurements?.requests.sorted { a, b in
             (a.key.route, a.key.method, a.key.status) < (b.key.route, b.key.method, b.key.status)
         }
@@ -150,9 +153,9 @@ struct MetricsRoute: Sendable {
         let durations = MetricDescription(
             "pingd_http_request_duration_seconds",
             .histogram,
-            "Time from the complete request to its response, by route; includes long polls' waits."
+            "Latency from the complete request to its response, including long polls' waits."
         )
-        writer.begin(durations)
+        writer.begin(durations.by(["route"]))
         for (route, latencies) in measurements?.latencies.sorted(by: { $0.key < $1.key }) ?? [] {
             let histogram = HistogramCounts(
                 BucketBounds(ServerMeasurements.bounds),

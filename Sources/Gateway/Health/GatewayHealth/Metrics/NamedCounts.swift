@@ -27,8 +27,8 @@ extension ExpositionWriter {
             guard let family = metric.family else { continue }
             let name = (family.swiftMetricsLabel == nil ? "pingd_" : "memberlist_") + family.name
             switch metric.kind {
-            case .counter: begin(.counter(name, family.help))
-            case .gauge: begin(.gauge(name, family.help))
+            case .counter: begin(.counter(name, family.help).by(family.labels))
+            case .gauge: begin(.gauge(name, family.help).by(family.labels))
             case .histogram:
                 begin(MetricDescription(name, .histogram, family.help))
                 if let histogram = readings.histograms[family.name] { sample(histogram) }
@@ -45,12 +45,12 @@ extension ServerIdentity {
     static let metrics: [Metric<ServerIdentity>] = [
         .gauge(
             "http_certificate_expiry_timestamp_seconds",
-            "When the next TLS certificate of a listener expires, in seconds since 1970.",
+            "When the next TLS certificate of a listener expires, in Unix time.",
             named: .certificateExpiry
         ) { $0.expiry },
         .gauge(
             "http_certificate_renewal_timestamp_seconds",
-            "From when the renewal of that certificate is overdue, in seconds since 1970.",
+            "When the next certificate to expire is overdue for renewal, in Unix time.",
             named: .certificateRenewal
         ) { $0.renewal },
     ]

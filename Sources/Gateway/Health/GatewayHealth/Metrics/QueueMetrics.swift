@@ -21,18 +21,22 @@ struct QueueMetrics {
     var omitted: Int { max(0, (queues?.count ?? 0) - Self.queueLimit) }
 
     func write(to writer: inout ExpositionWriter) {
-        let members = "Members that hold job queues, or have stopped with jobs."
-        writer.begin(.gauge("pingd_job_holders", members))
+        let members = "Members that store jobs (holding), or have stopped with jobs (stopped)."
+        writer.begin(.gauge("pingd_job_holders", members).by(["state"]))
         if let holders {
             writer.sample(UInt64(holders.holding), LabelText([("state", "holding")]))
             writer.sample(UInt64(holders.stopped), LabelText([("state", "stopped")]))
         }
-        let all = "Job queues with jobs or workers at this node, also those without series."
+        let all = "Queues with jobs or workers at this node; the 1,000 fullest have series."
         writer.write(.gauge("pingd_job_queues", all), queues.map { UInt64($0.count) })
         let shown: [QueueBody] = (queues ?? [])
             .sorted { ($1.bytes, $0.name) < ($0.bytes, $1.name) }
             .prefix(Self.queueLimit).map(\.self)
-        writer.begin(.gauge("pingd_job_queue_jobs", "Jobs of each queue, by state."))
+        writer.begin(
+            .gauge("pingd_job_queue_jobs", "Jobs that are waiting, running, delayed or dead.").by([
+                "queue", "state",
+            ])
+        )
         for queue in shown {
             for (state, count) in [
                 ("waiting", queue.waiting), ("running", queue.running),
@@ -43,7 +47,7 @@ struct QueueMetrics {
             }
         }
         func write(_ family: String, _ help: String, _ read: (QueueBody) -> Int?) {
-            writer.begin(.gauge("pingd_job_queue_\(family)", help))
+            writer.begin(.gauge("pingd_job_queue_\(family)", help).by(["queue"]))
             for queue in shown {
                 guard let value = read(queue) else { continue }
                 writer.sample(UInt64(clamping: value), LabelText([("queue", queue.name)]))
@@ -52,7 +56,7 @@ struct QueueMetrics {
         write("oldest_seconds", "How long the first waiting job has been due; 0 if none waits.") {
             $0.oldestSeconds ?? 0
         }
-        write("workers", "Workers that wait for a job, or have one.") { $0.workers }
+        write("workers", "Workers that are waiting for a job or running one.") { $0.workers }
         write("failing_jobs", "Jobs that have failed three times or more.") { $0.failing }
         write("one_disk_jobs", "Jobs that only one reachable member has.") { $0.onOneDisk }
         write("bytes", "Bytes that count towards the queue's limit.") { $0.bytes }

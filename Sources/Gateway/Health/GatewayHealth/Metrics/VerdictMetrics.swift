@@ -10,6 +10,7 @@ import PrometheusText
 struct VerdictMetrics {
     /// Series of each of the two families that name members and subjects.
     static let limit: Int = 100
+    private static let findingLabels: [String] = ["code", "severity", "member", "subject"]
 
     /// The name of this node; empty for an observer.
     var name: String = ""
@@ -19,15 +20,18 @@ struct VerdictMetrics {
     var summaries = TroubleSummaries()
 
     func write(to writer: inout ExpositionWriter) {
-        let help: String = "The verdict of status --local: 0 is well, 1 not known, 2 wrong."
-        writer.begin(.gauge("pingd_verdict", help))
+        let help: String = "The verdict of status --local: 0 is well, 1 unknown, 2 wrong."
+        writer.begin(.gauge("pingd_verdict", help).by(["member"]))
         let value: UInt64 = verdict == .well ? 0 : verdict == .unknown ? 1 : 2
         writer.sample(value, LabelText([("member", name)]))
         let problems: [FindingBody] = findings.filter { !$0.isNote }.bySeverity
         writeCounts(of: problems, to: &writer)
         var omitted: [String: Int] = [:]
         var written: Set<LabelText> = []
-        writer.begin(.gauge("pingd_trouble", "1 for each error and warning of that verdict."))
+        let trouble: String =
+            "1 for each error and warning of status --local, up to 100. The state is dead "
+            + "if the finding explains a death."
+        writer.begin(.gauge("pingd_trouble", trouble).by(Self.findingLabels + ["state"]))
         for finding in problems {
             if let more = finding.omitted { omitted[finding.code, default: 0] += more }
             for labels in labels(of: finding) where !written.contains(labels) {
@@ -42,7 +46,11 @@ struct VerdictMetrics {
         writeSummaries(of: problems, to: &writer)
         let missing: Int = writeAnnouncements(to: &writer)
         if missing > 0 { omitted[FindingCode.findingsMissing.rawValue] = missing }
-        writer.begin(.gauge("pingd_troubles_omitted", "Errors and warnings without a series."))
+        writer.begin(
+            .gauge("pingd_troubles_omitted", "Errors and warnings beyond the limit of series.").by([
+                "code"
+            ])
+        )
         for (code, count) in omitted.sorted(by: { $0.key < $1.key }) {
             writer.sample(UInt64(count), LabelText([("code", code)]))
         }
@@ -63,8 +71,8 @@ struct VerdictMetrics {
     }
 
     private func writeSummaries(of problems: [FindingBody], to writer: inout ExpositionWriter) {
-        let help: String = "1 for each of those, with the words of status for an alert's summary."
-        writer.begin(.gauge("pingd_trouble_info", help))
+        let help: String = "Like pingd_trouble, with the finding's summary for alerts."
+        writer.begin(.gauge("pingd_trouble_info", help).by(Self.findingLabels + ["summary"]))
         var written: Set<LabelText> = []
         for finding in problems.prefix(Self.limit) {
             guard let summary = summaries[finding] else { continue }
@@ -79,7 +87,7 @@ struct VerdictMetrics {
 
     private func writeCounts(of problems: [FindingBody], to writer: inout ExpositionWriter) {
         let help = "Errors and warnings that this node has now, as in status --local."
-        writer.begin(.gauge("pingd_findings", help))
+        writer.begin(.gauge("pingd_findings", help).by(["code", "severity"]))
         // An observer counts its findings in `pingd_observer_findings`.
         let kinds = Dictionary(grouping: name.isEmpty ? [] : problems) { [$0.code, $0.severity] }
         for (kind, alike) in kinds.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
@@ -93,7 +101,7 @@ struct VerdictMetrics {
     /// Lets a member that is not scraped raise an alert too; returns how many have no series.
     private func writeAnnouncements(to writer: inout ExpositionWriter) -> Int {
         let help: String = "1 for each other member whose tag announces an error or a warning."
-        writer.begin(.gauge("pingd_member_trouble", help))
+        writer.begin(.gauge("pingd_member_trouble", help).by(["member", "severity"]))
         var seen: Set<LabelText> = []
         for member in members.notable where member.state == .alive && member.name != name {
             guard let severity = member.tags.announced else { continue }

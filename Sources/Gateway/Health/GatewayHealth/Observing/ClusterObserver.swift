@@ -235,7 +235,7 @@ package final class ClusterObserver: MemberSource {
     private static let metrics: [Metric<State>] = [
         .counter(
             "observer_looks",
-            "Requests of --observe for a member's table, by outcome.",
+            "Polls of a member's table by --observe.",
             by: "outcome",
             series: [
                 .init("answered", named: "observer-looks-answered") { $0.answeredLooks },
@@ -245,7 +245,7 @@ package final class ClusterObserver: MemberSource {
     ]
 
     private static let roundMetrics: [Metric<Round>] = [
-        .gauge("observer_silent_addresses", "Addresses that gave --observe no readable answer.") {
+        .gauge("observer_silent_addresses", "Addresses that gave --observe no readable response.") {
             $0.report.silent.count
         }
     ]

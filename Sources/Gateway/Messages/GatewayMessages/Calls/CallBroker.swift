@@ -213,7 +213,7 @@ package final class CallBroker: Sendable {
     static let callMetrics: [Metric<State>] = [
         .counter(
             "rpc_calls_ended",
-            "Calls to applications of this node, by result.",
+            "Finished calls to this node's applications.",
             by: "outcome",
             prefix: "rpc-ended-"
         ) { $0.outcomes },
@@ -223,19 +223,19 @@ package final class CallBroker: Sendable {
         .gauge("rpc_calls_leased", "Calls that a worker is handling.", named: "rpc-leased") {
             $0.queue.leasedCount
         },
-        .gauge("rpc_bytes", "Bytes of those calls.") { $0.queue.bytes },
+        .gauge("rpc_bytes", "Bytes of the waiting and leased calls.") { $0.queue.bytes },
     ]
 
     static let queryMetrics: [Metric<State>] = [
         .counter(
             "queries_ended",
-            "Queries to applications of this node, by result.",
+            "Finished queries to this node's applications.",
             by: "outcome",
             prefix: "queries-ended-"
         ) { $0.outcomes },
         .gauge("queries_waiting", "Queries waiting for a worker.") { $0.queue.waitingCount },
         .gauge("queries_leased", "Queries that a worker is handling.") { $0.queue.leasedCount },
-        .gauge("queries_bytes", "Bytes of those queries.") { $0.queue.bytes },
+        .gauge("queries_bytes", "Bytes of the waiting and leased queries.") { $0.queue.bytes },
     ]
 
     /// Returns 128 random bits in hexadecimal.

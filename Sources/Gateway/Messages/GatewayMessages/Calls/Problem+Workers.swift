@@ -14,27 +14,27 @@ extension Problem {
     {
         switch refusal {
         case .unknown:
-            Problem(.notFound, "unknown-call", "No worker has taken a \(request) with this id.")
+            Problem(.notFound, .unknownCall, "No worker has taken a \(request) with this id.")
         case .leaseOver:
             Problem(
                 .conflict,
-                "lease-over",
+                .leaseOver,
                 "The lease has ended, so another worker gets the \(request)."
             )
         case .answered:
             Problem(
                 .conflict,
-                "already-answered",
+                .alreadyAnswered,
                 "The \(request) with this id already has an answer."
             )
-        case .callOver: Problem(.conflict, "call-over", "The caller no longer waits for a reply.")
+        case .callOver: Problem(.conflict, .callOver, "The caller no longer waits for a reply.")
         case .tooLong(let limit): .payloadTooLarge(limit: limit)
         }
     }
 
     package static let tooManyMethods = Problem(
         .tooManyRequests,
-        "busy",
+        .busy,
         "The workers of this node serve too many different methods.",
         retry: .afterOneSecond
     )

@@ -21,7 +21,7 @@ extension Feed {
         .gauge("inbox_held_bytes", "Bytes of the messages in the inbox.", named: "inbox-bytes") {
             $0.stored?.inboxBytes ?? $0.memory.inbox.bytes
         },
-        .counter("broadcast_repeats_dropped", "Repeated broadcasts that were left out.") {
+        .counter("broadcast_repeats_dropped", "Duplicate broadcasts that were dropped.") {
             $0.memory.repeated
         },
         .counter(
@@ -29,10 +29,11 @@ extension Feed {
             "Events removed from the event log to make room.",
             named: "events-forgotten"
         ) { $0.memory.log.dropped },
-        .gauge("event_log_held_events", "Events in the log.", named: "event-log-events") {
+        .gauge("event_log_held_events", "Events in the event log.", named: "event-log-events") {
             $0.memory.log.count
         },
-        .gauge("event_log_held_bytes", "Bytes of the events in the log.", named: "event-log-bytes")
-        { $0.memory.log.bytes },
+        .gauge("event_log_held_bytes", "Bytes in the event log.", named: "event-log-bytes") {
+            $0.memory.log.bytes
+        },
     ]
 }

@@ -98,13 +98,13 @@ extension Problem {
         case .tooLong(let bytes, let limit) where bytes - limit > payloadBytes:
             let detail =
                 "Even without a payload, this is too long for a Serf cluster; use a shorter name."
-            return Problem(.contentTooLarge, "payload-too-large", detail)
+            return Problem(.contentTooLarge, .payloadTooLarge, detail)
         case .tooLong(let bytes, let limit):
             return .payloadTooLarge(limit: payloadBytes - (bytes - limit))
         case .tooManyQueries(let limit): return .tooManyQueries(limit: limit)
         case .gossipBusy:
             let detail = "Gossip cannot carry events this fast; the event was not sent."
-            return Problem(.tooManyRequests, "overloaded", detail, retry: .afterOneSecond)
+            return Problem(.tooManyRequests, .overloaded, detail, retry: .afterOneSecond)
         case .notWaiting: return .reply(.callOver, to: "query")
         }
     }
@@ -112,6 +112,6 @@ extension Problem {
     /// Too many queries of this node are in progress.
     static func tooManyQueries(limit: Int) -> Problem {
         let detail = "\(limit) queries of this node are already in progress."
-        return Problem(.tooManyRequests, "overloaded", detail, retry: .afterOneSecond)
+        return Problem(.tooManyRequests, .overloaded, detail, retry: .afterOneSecond)
     }
 }

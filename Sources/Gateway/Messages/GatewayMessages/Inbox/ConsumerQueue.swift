@@ -86,7 +86,7 @@ final class ConsumerQueue: Sendable {
     private static let metrics: [Metric<State>] = [
         .counter(
             "consumer_messages",
-            "Messages of named consumers, by result.",
+            "Messages of named consumers.",
             by: "outcome",
             series: [
                 .init("leased", named: "inbox-messages-leased") { $0.leased },

@@ -40,7 +40,7 @@ final class OutboxDriver: Sendable {
         .counter("outbox_retries", "Failed attempts to deliver a durable message.") { $0.retries },
         .gauge(
             "journal_outdated",
-            "1 if members know messages of this node that its journal lacks.",
+            "1 if members have seen messages of this node that are missing from its journal.",
             named: .journalOutdated
         ) { $0.isOutdated ? 1 : 0 },
     ]

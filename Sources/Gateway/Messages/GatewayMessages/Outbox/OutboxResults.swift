@@ -23,7 +23,7 @@ final class OutboxResults: Sendable {
     private static let metrics: [Metric<Counts>] = [
         .counter(
             "outbox_messages",
-            "Copies of durable messages, by result.",
+            "Copies of durable messages.",
             by: "outcome",
             series: [
                 .init("delivered", named: "outbox-delivered") { $0[.delivered] ?? 0 },

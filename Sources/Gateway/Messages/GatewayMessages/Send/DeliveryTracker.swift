@@ -53,7 +53,9 @@ final class DeliveryTracker: Sendable {
             $0.forgotten
         },
         .gauge("sends_remembered", "Messages whose results are remembered.") { $0.count },
-        .gauge("sends_remembered_bytes", "Approximate bytes of those results.") { $0.bytes },
+        .gauge("sends_remembered_bytes", "Approximate bytes of the remembered results.") {
+            $0.bytes
+        },
     ]
 
     var readings: Readings { messages.withLock { Readings(Self.metrics, of: $0) } }

@@ -141,7 +141,7 @@ final class Idempotency: Sendable {
     private static let metrics: [Metric<(counts: Counts, keys: Int)>] = [
         .counter(
             "idempotency_keys",
-            "Requests with an Idempotency-Key, by result.",
+            "Requests with an Idempotency-Key.",
             by: "outcome",
             series: [
                 .init("claimed", named: "idempotency-keys-claimed") { $0.counts.claimed },

@@ -34,13 +34,13 @@ extension Problem {
         let detail: String =
             "The message is larger than \(limit) bytes, the most that a member can confirm; split "
             + "it, or use wait: sent."
-        return Problem(.contentTooLarge, "payload-too-large", detail).with(\.limit, limit)
+        return Problem(.contentTooLarge, .payloadTooLarge, detail).with(\.limit, limit)
     }
 
     /// The queue of messages is full.
     static let overloaded = Problem(
         .tooManyRequests,
-        "overloaded",
+        .overloaded,
         "Too many messages already wait to be sent.",
         retry: .afterOneSecond
     )
@@ -57,7 +57,7 @@ extension Problem {
             : "The message \(outcome) any of \(results.count) members."
         return Problem(
             .badGateway,
-            "delivery-failed",
+            .deliveryFailed,
             detail,
             retry: hasArrivedNowhere ? .possible : .useless
         ).with(\.id, id).with(\.results, results)
@@ -70,7 +70,7 @@ extension Problem {
         let outcome: String = hasArrivedNowhere ? "could be sent" : "is known to have arrived"
         return Problem(
             .badGateway,
-            "delivery-failed",
+            .deliveryFailed,
             "No message of the batch \(outcome)\(first).",
             retry: hasArrivedNowhere ? .possible : .useless
         ).with(\.id, body.id).with(\.results, results).with(\.messages, body.messages)
@@ -89,7 +89,7 @@ extension Problem {
     }
 
     private static func batchTooLarge(_ reason: String) -> Problem {
-        Problem(.contentTooLarge, "batch-too-large", "The batch \(reason); send smaller batches.")
+        Problem(.contentTooLarge, .batchTooLarge, "The batch \(reason); send smaller batches.")
     }
 
     /// This node sent no message with that id, or has forgotten it.
@@ -97,7 +97,7 @@ extension Problem {
         let detail =
             "No message with the id \"\(id)\" is known. The node remembers the durable messages "
             + "that wait, and the newest 10,000 results."
-        return Problem(.notFound, "unknown-message", detail)
+        return Problem(.notFound, .unknownMessage, detail)
     }
 
     /// A batch has no report, because the node may have forgotten some of its messages.
@@ -105,7 +105,7 @@ extension Problem {
         let detail =
             "\(id) is the id of a batch; ask for one of its messages, with a dot and the number of "
             + "its line, such as \(example)."
-        return Problem(.notFound, "unknown-message", detail)
+        return Problem(.notFound, .unknownMessage, detail)
     }
 }
 
@@ -126,21 +126,21 @@ extension Roster {
 extension Problem {
     static let keyInFlight = Problem(
         .conflict,
-        "idempotency-key-in-flight",
+        .idempotencyKeyInFlight,
         "The first request with this Idempotency-Key is still in progress; try again.",
         retry: .afterOneSecond
     )
 
     static let keyInterrupted = Problem(
         .conflict,
-        "idempotency-key-interrupted",
+        .idempotencyKeyInterrupted,
         "The node stopped during the first request with this Idempotency-Key, or has lost its "
             + "response. Check whether it was carried out, then use a new key."
     )
 
     static let keyReused = Problem(
         .unprocessableContent,
-        "idempotency-key-reused",
+        .idempotencyKeyReused,
         "This Idempotency-Key belongs to a request with another method, path, parameter, type or "
             + "body; use a new key."
     )

@@ -132,15 +132,22 @@ enum SentCopy: Equatable, Sendable {
         switch self {
         case .direct(let delivery): delivery.failure.map { ($0.code, $0.sentence) }
         case .durable(.expired, _, _, _, _):
-            ("expired", "the time for this message ended before the member had confirmed it")
-        case .durable(.failed, _, _, _, _): ("given-up", "the message was abandoned")
+            (
+                RecipientErrorCode.expired.rawValue,
+                "the time for this message ended before the member had confirmed it"
+            )
+        case .durable(.failed, _, _, _, _):
+            (RecipientErrorCode.givenUp.rawValue, "the message was abandoned")
         case .durable(.damaged, _, _, _, _):
-            ("given-up", "the message was damaged on the sender's disk")
+            (RecipientErrorCode.givenUp.rawValue, "the message was damaged on the sender's disk")
         case .durable(.cancelled, _, _, _, _):
-            ("given-up", "the message was cancelled before the member had confirmed it")
+            (
+                RecipientErrorCode.givenUp.rawValue,
+                "the message was cancelled before the member had confirmed it"
+            )
         case .durable(.refused, _, _, _, _):
             (
-                "overloaded",
+                RecipientErrorCode.overloaded.rawValue,
                 "the member is away, and the outbox has no room for more of its messages"
             )
         case .durable: nil

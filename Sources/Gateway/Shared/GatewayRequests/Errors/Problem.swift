@@ -10,7 +10,7 @@ import TextForms
 /// Why a request failed: everything that its client gets.
 ///
 /// The extensions have one function or constant for each error, with its status, code and sentence.
-/// `docs/reference/errors.md` and `openapi.yaml` list the codes; `GatewayTests` compare them.
+/// `ErrorCode` says what each code means.
 package struct Problem: Error, Equatable, Sendable {
     let status: HTTPStatus
     package private(set) var body: ProblemBody
@@ -25,9 +25,19 @@ package struct Problem: Error, Equatable, Sendable {
     ///   - fields: header fields beside `Content-Type` and `Retry-After`.
     package init(
         _ status: HTTPStatus,
-        _ code: String,
+        _ code: ErrorCode,
         _ detail: String,
         retry: Retry = .useless,
+        fields: HeaderFields = HeaderFields()
+    ) {
+        self.init(status, code: code.rawValue, detail, retry: retry, fields: fields)
+    }
+
+    private init(
+        _ status: HTTPStatus,
+        code: String,
+        _ detail: String,
+        retry: Retry,
         fields: HeaderFields = HeaderFields()
     ) {
         self.status = status
@@ -90,7 +100,7 @@ package struct Problem: Error, Equatable, Sendable {
 extension Problem {
     /// `field` names the member of the body, or the parameter, that is wrong.
     package static func invalidRequest(field: String?, reason: String) -> Problem {
-        Problem(.badRequest, "invalid-request", reason).with(\.field, field)
+        Problem(.badRequest, .invalidRequest, reason).with(\.field, field)
     }
 
     /// The request has only the parameters in `known`.
@@ -127,7 +137,7 @@ extension Problem {
         let types = accepted.joined(separator: " or ")
         return Problem(
             .unsupportedMediaType,
-            "unsupported-media-type",
+            .unsupportedMediaType,
             "A body of type \(type) is not supported here; send \(types).",
             fields: ["Accept": accepted.joined(separator: ", ")]
         )
@@ -136,7 +146,7 @@ extension Problem {
     static func unsupportedContentCoding(_ coding: String) -> Problem {
         Problem(
             .unsupportedMediaType,
-            "unsupported-content-coding",
+            .unsupportedContentCoding,
             "The content coding \(coding) is not supported; send the body uncompressed.",
             fields: ["Accept-Encoding": "identity"]
         )
@@ -148,7 +158,7 @@ extension Problem {
         if problem.status == .notFound {
             sentence = "\(sentence.dropLast()); GET /openapi.yaml lists all paths."
         }
-        return Problem(problem.status, problem.code, sentence, retry: problem.retry)
+        return Problem(problem.status, code: problem.code, sentence, retry: problem.retry)
             .with(\.limit, problem.limit)
     }
 }
@@ -166,14 +176,14 @@ extension Problem {
         if asksForPassword {
             fields.append("WWW-Authenticate", "Basic realm=\"pingd\", charset=\"UTF-8\"")
         }
-        return Problem(.unauthorized, "unauthorized", detail, fields: fields)
+        return Problem(.unauthorized, .unauthorized, detail, fields: fields)
     }
 
     static func misdirected(host: String) -> Problem {
         let name: String = HostPort(authority: host).host
         let detail =
             "This node does not accept the host name \(host); start it with --http-host \(name)."
-        return Problem(.misdirectedRequest, "misdirected-request", detail)
+        return Problem(.misdirectedRequest, .misdirectedRequest, detail)
     }
 
     /// The same at the listener for applications, where `--http-host` alone leads to no service.
@@ -181,7 +191,7 @@ extension Problem {
         let detail: String =
             "The host \(host) names no service here. Use --publish with --public-listen for a web "
             + "site, --service-domain for NAME.DOMAIN, or --http-host for a name of this node."
-        return Problem(.misdirectedRequest, "misdirected-request", detail)
+        return Problem(.misdirectedRequest, .misdirectedRequest, detail)
     }
 
     /// The path leads nowhere at an address that serves only applications.
@@ -189,13 +199,13 @@ extension Problem {
         let detail: String =
             "There is nothing at \(path); applications are at /services/NAME/proxy/, "
             + "/proxy/MEMBER/ and the host NAME.localhost."
-        return Problem(.notFound, "not-found", detail)
+        return Problem(.notFound, .notFound, detail)
     }
 
     /// As `foreignSite`, at a node that allows some origins.
     static let unnamedOrigin = Problem(
         .forbidden,
-        "foreign-origin",
+        .foreignOrigin,
         "This request from another site has no Origin to compare with --http-origin; give the "
             + "element the attribute crossorigin, or serve the application with --publish."
     )
@@ -203,7 +213,7 @@ extension Problem {
     static func foreignOrigin(_ origin: String) -> Problem {
         Problem(
             .forbidden,
-            "foreign-origin",
+            .foreignOrigin,
             "Web pages from \(origin) may not use this node; to "
                 + "allow them, start it with --http-origin \(origin)."
         )
@@ -212,13 +222,13 @@ extension Problem {
     /// The browser says that another site makes the request.
     static let foreignSite = Problem(
         .forbidden,
-        "foreign-origin",
+        .foreignOrigin,
         "Web pages of other sites may not use this node; to allow one, start it with --http-origin."
     )
 
     static let foreignLink = Problem(
         .forbidden,
-        "foreign-origin",
+        .foreignOrigin,
         "A link from another site may lead only to the dashboard; type this address instead."
     )
 
@@ -239,14 +249,14 @@ extension Problem {
                     + "until the response, or set --http-token-file and send a token."
             }
         let detail: String = "This request needs the permission \(permission), \(rest)"
-        return Problem(.forbidden, "not-permitted", detail)
+        return Problem(.forbidden, .notPermitted, detail)
     }
 
     /// The name of the client's certificate permits less.
     static func notPermitted(_ permission: Permission, toClient name: String) -> Problem {
         Problem(
             .forbidden,
-            "not-permitted",
+            .notPermitted,
             "This request needs the permission \(permission), which the certificate of \"\(name)\" "
                 + "lacks."
         )
@@ -256,7 +266,7 @@ extension Problem {
     static func notPermitted(beyond names: Set<String>, of kind: String = "service") -> Problem {
         Problem(
             .forbidden,
-            "not-permitted",
+            .notPermitted,
             "This token permits only requests to the \(kind) \(names.sorted().alternatives).",
             fields: ["WWW-Authenticate": "Bearer realm=\"pingd\", error=\"insufficient_scope\""]
         )
@@ -265,7 +275,7 @@ extension Problem {
     /// No client may call the method, whatever its permissions.
     package static let reservedMethod = Problem(
         .forbidden,
-        "not-permitted",
+        .notPermitted,
         "Methods that begin with \"pingd.\" are reserved for nodes; use another name."
     )
 
@@ -276,13 +286,13 @@ extension Problem {
             ? "This request needs the permission \(permission), which this token lacks."
             : "This request needs the permission \(permission), which --http-allow of this node "
                 + "does not include."
-        guard isTokenAtFault else { return Problem(.forbidden, "not-permitted", detail) }
+        guard isTokenAtFault else { return Problem(.forbidden, .notPermitted, detail) }
         // RFC 6750 §3.1.
         let challenge =
             "Bearer realm=\"pingd\", error=\"insufficient_scope\", scope=\"\(permission.rawValue)\""
         return Problem(
             .forbidden,
-            "not-permitted",
+            .notPermitted,
             detail,
             fields: ["WWW-Authenticate": challenge]
         )

@@ -76,6 +76,6 @@ extension Problem {
     static func hostnameNotAllowed(_ host: String) -> Problem {
         let step: String = SiteFacts.Unserved.stepToAllow(host)
         let detail: String = "No gateway allows the hostname \(host); \(step)."
-        return Problem(.forbidden, "hostname-not-allowed", detail)
+        return Problem(.forbidden, .hostnameNotAllowed, detail)
     }
 }

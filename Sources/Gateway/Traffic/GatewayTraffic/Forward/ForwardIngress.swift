@@ -291,6 +291,6 @@ extension Problem {
     fileprivate static func notForwarded(_ service: ServiceName) -> Problem {
         let detail: String =
             "The service \"\(service)\" has only HTTP instances; give it a tcp:// address."
-        return Problem(.serviceUnavailable, "no-healthy-instance", detail)
+        return Problem(.serviceUnavailable, .noHealthyInstance, detail)
     }
 }

@@ -19,6 +19,7 @@ struct InstanceLog {
     }
 
     func logMismatch(unusedRules: [String], openServices: [String]) {
+        // The rule is mistyped, or its service has not registered yet.
         logger.warning(
             "a rule of --service-allow has no instance, and other services are open to all",
             metadata: [

@@ -75,6 +75,7 @@ package final class InstanceStore: Sendable {
                     table[name]?.drain = .replaced(by: id)
                 }
             } catch {
+                // The journal has an instance that the settings no longer allow.
                 logger.warning(
                     "a registration is dropped",
                     metadata: name.metadata(reason: error.body.detail)

@@ -183,7 +183,7 @@ extension InstanceTable {
         let detail: String =
             "\"\(id)\" is one address of the instance \"\(owner)\", which is drained and changed "
             + "as a whole; name that instance."
-        return Problem(.notFound, "unknown-instance", detail)
+        return Problem(.notFound, .unknownInstance, detail)
     }
 }
 

@@ -112,7 +112,7 @@ extension Problem {
     static func notRegistrable(_ reason: String) -> Problem {
         Problem(
             .forbidden,
-            "registration-not-allowed",
+            .registrationNotAllowed,
             "The instance cannot be registered: \(reason)."
         )
     }
@@ -121,18 +121,18 @@ extension Problem {
         let detail: String =
             "The instance \"\(name.id)\" of \"\(name.service)\" comes from the settings; change it "
             + "there, or use another id."
-        return Problem(.conflict, "instance-of-settings", detail)
+        return Problem(.conflict, .instanceOfSettings, detail)
     }
 
     static func noSuchInstance(_ id: String, of service: String) -> Problem {
         let detail: String =
             "This node has no instance \"\(id)\" of \"\(service)\"; ask the node of the instance."
-        return Problem(.notFound, "unknown-instance", detail)
+        return Problem(.notFound, .unknownInstance, detail)
     }
 
     static let instancesNotStored = Problem(
         .serviceUnavailable,
-        "instances-not-stored",
+        .instancesNotStored,
         "The change applies, but the journal has not stored it, so a restart would undo it; check "
             + "the disk, and try again.",
         retry: .afterOneSecond

@@ -235,12 +235,12 @@ final class ProxyCounts: Sendable {
             "proxy_requests_failed",
             "Clients' requests to /proxy without a complete response of the application."
         ) { $0.failed.value },
-        .counter("proxy_served", "Requests of other members to the application beside this node.") {
+        .counter("proxy_served", "Requests of other members to this node's applications.") {
             $0.served.value
         },
         .counter(
             "proxy_served_failed",
-            "Requests of other members without a complete response, by reason.",
+            "Requests of other members without a complete response.",
             by: "reason",
             series: [
                 .init("not-allowed", named: "proxy-served-refused") { $0.refused.value },
@@ -250,7 +250,7 @@ final class ProxyCounts: Sendable {
         .counter("service_retries", "Requests that were sent to another instance of a service.") {
             $0.retries.value
         },
-        .counter("service_retries_denied", "Retries that the budget of a service did not allow.") {
+        .counter("service_retries_denied", "Retries denied by a service's retry budget.") {
             $0.retriesDenied.value
         },
         .counter("service_denied", "Members' requests and connections that no rule allows.") {

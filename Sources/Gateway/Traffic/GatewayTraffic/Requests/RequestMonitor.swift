@@ -22,7 +22,10 @@ final class RequestMonitor: NodeFeature {
         ) {
             $0.log.lost
         },
-        .counter("service_uncounted", "Requests and attempts beyond the limit of series.") {
+        .counter(
+            "service_uncounted",
+            "Requests and attempts beyond the limit of 2,500 services and instances."
+        ) {
             $0.tallies.withLock { $0.uncounted }
         },
     ]

@@ -8,6 +8,15 @@ package import Determinism
 /// his rate. It takes the latest ones instead of the last minute's, so that a site with one visitor
 /// in ten minutes is judged too. Reads and changes are judged apart, since pages that work say
 /// nothing about orders.
+///
+/// A visitor is not served by an error, by a read that gets the application's 400 or is redirected
+/// to itself, by giving up after 3 s (unless a browser wanted an image or a script's data), by a
+/// TLS alert about the certificate, or by a missing PROXY header. Any other response of the
+/// application serves it. All clients of a service's API route count as one visitor.
+///
+/// A trouble needs more than half of the addresses, and two errors, three waits or five rejections.
+/// It ends 10 s after that majority. Without requests it lasts for twice the recent gap between
+/// them: at least 40 s, and for gaps of up to 15 minutes.
 package struct VisitorWatch: Sendable {
     package enum Reason: Hashable, Sendable {
         /// A `RequestFailure`: a status from 500, or an error of this node.
