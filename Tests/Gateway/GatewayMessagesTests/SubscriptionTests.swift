@@ -101,7 +101,8 @@ import Testing
     @Test func `a node whose streams are about to end accepts no event`() async throws {
         try await ServedNode.run { served in
             await served.feed.refuseEvents(within: .waitLimit)
-            #expect(try served.ask("POST /events/late").status == 503)
+            let response = try served.ask("POST /events/late")
+            #expect(response.status == 503)
             #expect(served.feed.userEvents.unlessClosed { 1 } == nil)
         }
     }
