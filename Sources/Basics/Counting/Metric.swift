@@ -38,6 +38,13 @@ package struct Metric<Source>: Sendable {
         exported.family?.swiftMetricsLabel = label
         return Self(declaration: exported, read: read)
     }
+
+    /// The same counters, whose label is text of applications; see `Readings.redacted`.
+    package var confidential: Self {
+        var marked = declaration
+        marked.isConfidential = true
+        return Self(declaration: marked, read: read)
+    }
 }
 
 /// Metrics of one number.
@@ -204,6 +211,7 @@ package struct MetricDeclaration: Sendable {
     /// `nil` if only `GET /self` shows the metric.
     package fileprivate(set) var family: Family?
     let names: Names
+    fileprivate(set) var isConfidential: Bool = false
 }
 
 /// The name of a number in `GET /self`, in kebab-case, or the beginning of several names.

@@ -32,6 +32,18 @@ package struct Readings: Sendable {
         return sum
     }
 
+    /// The same numbers, with the counters of each confidential metric summed under the label `*`.
+    package var redacted: Self {
+        var shown = self
+        for metric in declarations where metric.isConfidential {
+            guard case .prefix(let prefix) = metric.names else { continue }
+            let hidden = counters.filter { $0.key.hasPrefix(prefix.text) }
+            for name in hidden.keys { shown.counters[name] = nil }
+            if !hidden.isEmpty { shown.counters[prefix.text + "*"] = hidden.values.reduce(0, +) }
+        }
+        return shown
+    }
+
     /// The known numbers of a counter or gauge, each with the values of its labels.
     package func samples(of metric: MetricDeclaration) -> [(labels: [String], value: UInt64)] {
         let values = metric.kind == .counter ? counters : gauges

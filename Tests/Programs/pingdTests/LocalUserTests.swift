@@ -45,6 +45,19 @@ import Testing
     }
 
     @Test(.whenAsked, needsRoot)
+    func `another user sees how many events there were, but not their names`() throws {
+        let node = try NodeProcess("web1")
+        try eventually { try node.ask("POST /events/reset.alice").status == 202 }
+        #expect(try node.ask("GET /metrics").body.contains(#"{name="reset.alice"} 1"#))
+        let metrics = try curl(node.url + "/metrics")
+        #expect(metrics.contains(#"pingd_user_events_published_total{name="*"} 1"#))
+        let others = try ["/self", "/nodes/web1/self", "/nodes/web1/metrics"].map {
+            try curl(node.url + $0)
+        }
+        #expect(!(metrics + others.joined()).contains("alice"))
+    }
+
+    @Test(.whenAsked, needsRoot)
     func `a head that was admitted for root is judged anew for another user`() throws {
         let node = try NodeProcess("web1")
         let own = try TestProgram(installed: "curl").run(["-qsf", node.url + "/messages"])

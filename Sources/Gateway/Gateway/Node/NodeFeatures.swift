@@ -96,7 +96,7 @@ final class NodeFeatures: Sendable {
             metadata
         )
         check.reloads = reloads
-        diagnosis = DiagnosisRoutes(check, settings, server)
+        diagnosis = DiagnosisRoutes(check, settings, server, admission)
         let own = SelfRoute(
             access: access,
             server: server,

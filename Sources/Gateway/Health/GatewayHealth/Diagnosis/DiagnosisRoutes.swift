@@ -16,11 +16,18 @@ package struct DiagnosisRoutes: NodeFeature {
     private let selfCheck: SelfCheck
     private let inquiry: RosterInquiry
     private let server: ServerReference
+    private let admission: AccessControl
 
-    package init(_ selfCheck: SelfCheck, _ settings: GatewaySettings, _ server: ServerReference) {
+    package init(
+        _ selfCheck: SelfCheck,
+        _ settings: GatewaySettings,
+        _ server: ServerReference,
+        _ admission: AccessControl
+    ) {
         let access: NodeAccess = selfCheck.access
         self.selfCheck = selfCheck
         self.server = server
+        self.admission = admission
         foreign = ForeignViews(access, settings.envelope)
         inquiry = RosterInquiry(
             access: access,
@@ -62,6 +69,7 @@ package struct DiagnosisRoutes: NodeFeature {
             roster: selfCheck.access.roster,
             server: server,
             counts: selfCheck.counts,
+            admission: admission,
             version: views.version,
             findings: findings,
             verdict: { [findings, timer] in findings.metrics(renewedEvery: timer.interval) }

@@ -23,6 +23,7 @@ struct MetricsRoute: Sendable {
     let roster: Roster
     let server: ServerReference
     let counts: NamedCounts
+    let admission: AccessControl
     let version: String
     /// `nil` for an observer, which has no node to ask.
     let findings: OwnFindings?
@@ -37,24 +38,26 @@ struct MetricsRoute: Sendable {
         router.on(.get, "/metrics", for: .status, handle: metrics)
     }
 
-    private func metrics(_: Request) -> Handling {
+    private func metrics(_ request: Request) -> Handling {
         let scrape = Scrape()
-        return .callback(Deadline(Self.timeout) { response(scrape.now) }) { responder in
+        let isReader: Bool = admission.permissions(of: request).contains(.read)
+        let reply: @Sendable () -> Response = { response(scrape.now, isForReader: isReader) }
+        return .callback(Deadline(Self.timeout) { reply() }) { responder in
             if access == nil { _ = scrape.add(nil as NodeReport?) }
             access?.report { report in
-                if scrape.add(report) { responder.complete { response(scrape.now) } }
+                if scrape.add(report) { responder.complete(reply) }
             }
             Task {
                 let own = await queues?.ownQueues()
-                if scrape.add(queues: own) { responder.complete { response(scrape.now) } }
+                if scrape.add(queues: own) { responder.complete(reply) }
             }
             server.measure { measurements in
-                if scrape.add(measurements) { responder.complete { response(scrape.now) } }
+                if scrape.add(measurements) { responder.complete(reply) }
             }
         }
     }
 
-    private func response(_ found: Scrape.Found) -> Response {
+    private func response(_ found: Scrape.Found, isForReader: Bool) -> Response {
         let requests = traffic?.snapshot(beside: roster.servicesSoFar) ?? TrafficSnapshot()
         let series: Int = requests.table.tallies.count + requests.sites.count
         var writer = ExpositionWriter(capacity: (48 + 2 * series) * 1_024)
@@ -71,7 +74,7 @@ struct MetricsRoute: Sendable {
             metrics.write(to: &writer)
             omitted.count.add(UInt64(metrics.omitted), ordering: .relaxed)
         }
-        var readings = counts.now(with: found.report)
+        var readings = counts.now(with: found.report, isForReader: isForReader)
         // An observer has no node, but a view that an alert compares with the others.
         for (state, count) in access == nil ? members : [] {
             readings.gauges[CountName.members(state).text] = count

@@ -15,8 +15,11 @@ package struct NamedCounts: Sendable {
     package init(sources: [@Sendable () -> Readings]) { self.sources = sources }
 
     /// The present numbers; without a report those of the node are missing.
-    package func now(with report: NodeReport?) -> Readings {
-        sources.reduce(Readings(report)) { $0 + $1() }
+    ///
+    /// - `isForReader`: whether the client may read payloads, and so the names of events.
+    package func now(with report: NodeReport?, isForReader: Bool = false) -> Readings {
+        let all: Readings = sources.reduce(Readings(report)) { $0 + $1() }
+        return isForReader ? all : all.redacted
     }
 }
 

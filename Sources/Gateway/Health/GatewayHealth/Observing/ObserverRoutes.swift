@@ -70,6 +70,7 @@ package struct ObserverRoutes: Sendable {
             roster: roster,
             server: server,
             counts: counts,
+            admission: admission,
             version: version,
             findings: nil,
             verdict: { [observer, roster] in ObserverDiagnosis(observer.latestRound, roster).verdict

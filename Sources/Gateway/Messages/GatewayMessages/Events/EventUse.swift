@@ -67,16 +67,18 @@ final class EventUse: Sendable {
     private static let metrics: [Metric<State>] = [
         .counter(
             "user_events_published",
-            "User events that this node has accepted; after 100 names, further ones count as *.",
+            "User events that this node has accepted. The name is * after the first 100 names, "
+                + "and for a client without the permission read.",
             by: "name",
             prefix: "user-events-published-"
-        ) { $0.published },
+        ) { $0.published }.confidential,
         .counter(
             "user_events_received",
-            "User events that have reached this node, its own too; names as for the published.",
+            "User events that have reached this node, including its own. The name is * after the "
+                + "first 100 names, and for a client without the permission read.",
             by: "name",
             prefix: "user-events-received-"
-        ) { $0.received },
+        ) { $0.received }.confidential,
         .gauge("event_subscriptions", "Subscriptions to user events at this node.") {
             $0.subscribers.values.reduce(0, +)
         },
