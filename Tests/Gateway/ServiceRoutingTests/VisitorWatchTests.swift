@@ -39,6 +39,13 @@ import Testing
         return site
     }
 
+    @Test func `many earlier errors do not hide that a site hangs now`() {
+        var site = served()
+        for visitor in 21...120 { site.answer(500, to: visitor) }
+        for visitor in 121...129 { site.answer(0, to: visitor) }
+        #expect(site.reasons == [.gaveUp])
+    }
+
     @Test func `400 for everyone counts until visitors are served again`() {
         var site = served()
         for visitor in 21...40 { site.answer(400, to: visitor) }

@@ -104,21 +104,25 @@ private struct Sample: Sendable {
         /// How long the series counts after its last miss: twice its longest recent gap.
         var timeout: Duration = .seconds(40)
         var requests: Int = 0
-        /// Halved from time to time, so that a new reason takes over.
-        var reasons: [VisitorWatch.Reason: Int] = [:]
+        /// Only those of the latest misses, so that old errors cannot hide a hang.
+        var reasons: [VisitorWatch.Reason] = []
         /// What the latest miss with a majority has shown.
         var confirmed: (collapse: VisitorWatch.Collapse, at: Instant)?
 
         var mainReason: VisitorWatch.Reason {
-            let certain = reasons.filter { $0.weight * $1 >= weightNeeded }
+            let counts: [VisitorWatch.Reason: Int] = reasons.reduce(into: [:]) {
+                $0[$1, default: 0] += 1
+            }
+            let certain = counts.filter { $0.weight * $1 >= weightNeeded }
             // The text breaks a tie, since the order of a dictionary differs between processes.
-            return (certain.isEmpty ? reasons : certain)
+            return (certain.isEmpty ? counts : certain)
                 .max { $0.value != $1.value ? $0.value < $1.value : "\($0.key)" < "\($1.key)" }?
                 .key ?? .error
         }
     }
 
     private static let visitorLimit: Int = 16
+    private static let reasonLimit: Int = 16
     private static let weightNeeded: Int = 10
     private static let longestGap: Duration = .seconds(900)
     /// Visitors of this time before the latest always count.
@@ -150,8 +154,7 @@ private struct Sample: Sendable {
         }
         next.last = now
         next.requests += 1
-        if next.requests.isMultiple(of: 32) { next.reasons = next.reasons.mapValues { $0 / 2 } }
-        next.reasons[reason, default: 0] += 1
+        next.reasons = next.reasons.suffix(Self.reasonLimit - 1) + [reason]
         if let (unserved, all) = majority {
             let found = VisitorWatch.Collapse(
                 start: former?.start ?? now,
