@@ -30,9 +30,12 @@ final class ConfigurationCheck: Sendable {
         _ environment: [String: String],
         _ sockets: PassedSockets
     ) async throws(StartFailure) {
+        let paths: [String] = source.paths(in: environment)
+        let unit: ServiceUnit? =
+            geteuid() == 0 && !paths.isEmpty ? await ServiceUnit.installed() : nil
         InputFile.observer.withLock { $0 = { [self] in note($0) } }
         let configuration: Configuration = try source.configuration(
-            environment: environment,
+            environment: environment.merging(unit?.variables(for: paths) ?? [:]) { own, _ in own },
             hostName: MachineName.current,
             sockets: sockets
         )
@@ -62,7 +65,7 @@ final class ConfigurationCheck: Sendable {
         warnings.forEach(StandardError.say)
         let isInUnit: Bool = ListenerStore.capacity(in: environment) > 0
         let report: String = try configuration.report(isInUnit: isInUnit)
-        let count: Int = warnings.count + (try await checkUnit(configuration))
+        let count: Int = warnings.count + (try check(configuration, under: unit))
         let result: String =
             count == 0
             ? "Nothing is wrong."
@@ -71,11 +74,11 @@ final class ConfigurationCheck: Sendable {
     }
 
     /// Root may do more than the unit's user; returns the number of warnings.
-    private func checkUnit(_ configuration: Configuration) async throws(StartFailure) -> Int {
+    private func check(_ configuration: Configuration, under unit: ServiceUnit?)
+        throws(StartFailure) -> Int
+    {
         let given: [String] = configuration.files.paths
-        guard geteuid() == 0, !given.isEmpty, let unit = await ServiceUnit.installed() else {
-            return 0
-        }
+        guard let unit, !given.isEmpty else { return 0 }
         let own = Set<String>(unit.files.compactMap(InputFile.resolved))
         let drafts: [String] = given.filter { InputFile.resolved($0).map(own.contains) != true }
         let read: [String] = files.withLock(\.read).filter { !drafts.contains($0) }

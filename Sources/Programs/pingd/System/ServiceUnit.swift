@@ -48,6 +48,16 @@ struct ServiceUnit: Sendable {
         return (try? ConfigurationFiles.files(in: given)) ?? given
     }
 
+    /// The default of `data-dir` that systemd would give, if a file of these paths is the unit's.
+    func variables(for paths: [String]) -> [String: String] {
+        let own = Set<String>(files.compactMap(InputFile.resolved))
+        let given: [String] = (try? ConfigurationFiles.files(in: paths)) ?? []
+        guard !own.isDisjoint(with: given.compactMap(InputFile.resolved)),
+            let folder = words("StateDirectory").first
+        else { return [:] }
+        return [GivenSettings.stateVariable: "/var/lib/" + folder]
+    }
+
     /// Returns a sentence for each path that the unit could not use; needs root.
     func obstacles(to configuration: Configuration, reading files: [String]) -> [String] {
         var written: [(path: String?, advice: String?)] = [
