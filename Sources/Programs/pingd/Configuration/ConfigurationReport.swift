@@ -37,6 +37,7 @@ extension Configuration {
         guard let origin = given[setting.name]?.origin else {
             if setting.name == "http", case .passed = http { return "passed to this process" }
             if setting.name == "keyring", let keyringPath { return "default: \(keyringPath)" }
+            if setting.name == "reader-timeout" { return "default, which spares durable messages" }
             return setting.isOfProfile ? "default of the profile" : "default"
         }
         switch setting.name {
