@@ -99,8 +99,8 @@ package enum FindingCode: String, CaseIterable, Sendable {
 
     /// The member uses an encryption key that this node does not have, or only one side encrypts.
     ///
-    /// - Remedy: Compare `pingctl keys` on both, or give the member an invitation (`pingctl
-    ///   invite`).
+    /// - Remedy: Compare `pingctl keys` on both. A new node needs an invitation. A node that has
+    ///   missed a key rotation needs a copy of another member's keyring file, and a restart.
     /// - Note: For a member that has left, this and `other-label` need three such streams from its
     ///   IP address, the last within 90 s.
     case otherKey = "other-key"

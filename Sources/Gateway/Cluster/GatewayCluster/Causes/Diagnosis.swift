@@ -142,7 +142,8 @@ extension MemberCause {
                 + "is gone for good, \(forgetting(member))."
         case .otherKey:
             return
-                "Compare the keys of \(member) with those of the others. On each, run pingctl keys."
+                "Compare the keys of \(member) with those of the others. A node that has missed a "
+                + "rotation needs another member's keyring file. On each, run pingctl keys."
         case .otherLabel: return "Give \(member) the same --label as all others, and restart it."
         case .nameClaimed: return Self.renaming(place, observations)
         case .wrongAddress: return Self.readdressing(place, observations)

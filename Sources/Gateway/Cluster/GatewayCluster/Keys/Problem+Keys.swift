@@ -45,8 +45,10 @@ extension Problem {
         .conflict,
         .hasMembers,
         "This node has had other members, so it keeps its key; nothing was changed. To add a new "
-            + "host, run pingctl invite here, and pingctl join - there. To move this node, run "
-            + "pingctl leave, empty its data directory, and start it with PINGD_JOIN."
+            + "host, run pingctl invite here, and pingctl join - there. If this node has missed a "
+            + "key rotation, copy another member's keyring file to it, and restart it. To move it "
+            + "to another cluster, run pingctl leave, empty its data directory, and start it with "
+            + "PINGD_JOIN."
     )
 
     /// Too many queries of this node are under way.
