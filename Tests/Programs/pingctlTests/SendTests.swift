@@ -85,7 +85,7 @@ import Testing
         #expect(outcome.status == 0)
         #expect(outcome.output == "")
         #expect(
-            outcome.errors.hasPrefix("pingctl: nothing was sent, because there is no other member")
+            outcome.errors.hasPrefix("pingctl: nothing was sent, because no other member is alive")
         )
     }
 

@@ -49,7 +49,7 @@ package struct SQSRequest: Equatable, Sendable {
     private static let lacking: [String: [String]] = [
         "has no tags of queues": ["TagQueue", "UntagQueue", "ListQueueTags"],
         "has no policies; use tokens with queue=NAME": ["AddPermission", "RemovePermission"],
-        "does not move dead letters back; see pingctl queues dead and retry": [
+        "does not move dead letters back; see \"Dead-letter queues\" in docs/jobs/sqs.md": [
             "ListDeadLetterSourceQueues", "StartMessageMoveTask", "CancelMessageMoveTask",
             "ListMessageMoveTasks",
         ],

@@ -62,7 +62,7 @@ struct SendCommand: NodeCommand {
     )
 
     static let isAlone: String =
-        "nothing was sent, because there is no other member; see pingctl members"
+        "nothing was sent, because no other member is alive; see pingctl members"
     static let isReplay: String =
         "not sent again: this is the result of the first request with this --idempotency-key"
 
