@@ -24,8 +24,8 @@ Then come parts with nodes of their own:
   handlers  A command of pingctl events counts user events, and a pipe counts messages, while their
             node restarts in order; without and with --serf.
 
-Fails if a promise of docs/operate/failures.md or docs/operate/journal.md is broken, or a cluster does
-not heal.
+Fails if a promise of docs/operate/failures.md or docs/operate/journal.md is broken, or a cluster
+does not heal.
 """
 
 from lab.campaign import SEED, Campaign, Option

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 extension RealPrograms {
-    /// The same bursts at `rate-limit` and at nginx's `limit_req`, as docs/proxy/sites.md pairs them.
+    /// The same bursts at `rate-limit` and nginx's `limit_req`, as docs/proxy/sites.md pairs them.
     ///
     /// The two differ in these ways:
     /// - pingd's burst is the count itself. nginx's is `burst` plus one, and none by default.

@@ -28,6 +28,8 @@ struct AccountKey: Sendable {
 }
 
 /// Talks to one CA until the next reload: finds its directory and the account, and signs requests.
+///
+/// The client is pingd's own, because AcmeSwift needs SwiftNIO and a second TLS library.
 actor ACMEClient {
     /// An account that the CA has named.
     private struct Session: Sendable {

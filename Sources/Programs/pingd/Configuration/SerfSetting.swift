@@ -26,7 +26,7 @@ struct SerfSetting {
         self.counterpart = counterpart
     }
 
-    /// The settings of Debian 12's Serf; docs/operate/other-clusters.md lists those with a counterpart.
+    /// The settings of Debian 12's Serf; docs/operate/other-clusters.md lists the counterparts.
     static let all: [SerfSetting] = [
         .init("node_name", "node", .setting("name")),
         .init("bind", "bind", .setting("bind")),
