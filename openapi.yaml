@@ -652,13 +652,13 @@ paths:
                     incarnation: 1
                     cause: process-ended
                     summary: >-
-                      node2 is dead: port 7947 refuses connections; the program has ended, or a
+                      node2 is dead: port 7947 refuses connections; the process has exited, or a
                       firewall rejects them.
                     evidence:
                       - at: '2026-11-22T11:30:03.400Z'
                         kind: ping
                         result: no-answer
-                        text: A ping over UDP got no answer.
+                        text: A ping over UDP got no response.
                       - at: '2026-11-22T11:30:03.400Z'
                         kind: tcp-ping
                         result: refused
@@ -3068,7 +3068,7 @@ paths:
                 type: about:blank
                 title: Gateway Timeout
                 status: 504
-                detail: '"node2" did not answer in time; the call may have been carried out.'
+                detail: '"node2" did not respond in time; the call may have been carried out.'
                 code: deadline
                 retryable: false
         default: { $ref: '#/components/responses/Problem' }
@@ -4448,14 +4448,14 @@ paths:
                     member: db-1
                     since: '2026-11-22T10:00:03.120Z'
                     summary: >-
-                      db-1 is dead: port 7946 refuses connections; the program has ended, or a
+                      db-1 is dead: port 7946 refuses connections; the process has exited, or a
                       firewall rejects them.
                     advice: >-
                       If db-1 does not run on 10.0.0.7, read the end of its log and start it; if it
                       runs, open port 7946 in the firewall.
                     evidence:
-                      - A ping over UDP got no answer.
-                      - web2 was asked to ping it, and got no answer either.
+                      - A ping over UDP got no response.
+                      - web2 was asked to ping it, and got no response either.
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
@@ -4495,19 +4495,19 @@ paths:
               example:
                 ok: false
                 verdict: wrong
-                unchecked: [web3 did not answer the doctor.]
+                unchecked: [web3 did not respond to the doctor.]
                 at: '2026-11-22T10:05:00.000Z'
                 pairsTested: 6
                 pairs: 6
                 asked: 4
                 answered: 3
-                silent: [{ member: web3, reason: It did not answer in time. }]
+                silent: [{ member: web3, reason: It did not respond in time. }]
                 findings:
                   - code: udp-blocked
                     severity: warning
                     member: db-1
                     since: '2026-11-22T10:00:03.120Z'
-                    summary: 'db-1 is alive, but has a problem: it answers over TCP, but not over UDP.'
+                    summary: 'db-1 is alive, but has a problem: it responds over TCP, but not over UDP.'
                     advice: Allow UDP to port 7946 of db-1 (10.0.0.7) in the firewall.
                     evidence: [web1 and web2 found a problem with it.]
         '400': { $ref: '#/components/responses/InvalidRequest' }
@@ -5733,7 +5733,7 @@ components:
             type: about:blank
             title: Loop Detected
             status: 508
-            detail: 'The request has passed this node before; an application sends it in a circle.'
+            detail: 'The request has passed this node before; an application sends it in a loop.'
             code: loop-detected
             retryable: false
     Unauthorized:
@@ -5777,7 +5777,7 @@ components:
             type: about:blank
             title: Misdirected Request
             status: 421
-            detail: This node does not accept the host name example.com; start it with --http-host example.com.
+            detail: This node does not accept the hostname example.com; start it with --http-host example.com.
             code: misdirected-request
             retryable: false
     NodeNotFound:
@@ -5829,7 +5829,7 @@ components:
             type: about:blank
             title: Gateway Timeout
             status: 504
-            detail: '"node2" did not answer in time; the call may have been carried out.'
+            detail: '"node2" did not respond in time; the call may have been carried out.'
             code: deadline
             retryable: false
     ReadsOverloaded:

@@ -212,7 +212,7 @@ TEXT
 status_is() { [[ $(property StatusText) == "observing: $1" ]]; }
 lists() { [[ $(pingctl members -o ndjson) == *'"name":"db"'*"\"state\":\"$1\""* ]]; }
 systemctl start pingd || fail 'it does not start as an observer while no member answers'
-status_is 'no member has answered' || fail "its status is $(property StatusText)"
+status_is 'no member has responded' || fail "its status is $(property StatusText)"
 pingd --name db --bind 127.0.0.1:7950 --http 127.0.0.1:8950 --keyring /etc/pingd/keyring \
     2> /srv/db.log &
 db=$!

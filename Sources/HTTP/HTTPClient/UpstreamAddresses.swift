@@ -64,7 +64,7 @@ package final class UpstreamAddresses: Sendable {
         guard let name, name.lookups.isSlow(at: MonotonicClock.now),
             case .pending = clearance(isCheck: true, askedAt: MonotonicClock.now, orWait: {})
         else { return nil }
-        return .unresolved(name.host, reason: "the resolver does not answer")
+        return .unresolved(name.host, reason: "the resolver does not respond")
     }
 
     /// Looks the name up each second, and runs `whenChanged` on any thread if `facts` differ.

@@ -86,7 +86,7 @@ extension CertificateError: CustomStringConvertible {
             "\(file) is in PKCS #12; convert it to PEM with: openssl pkcs12 -noenc -in \(file) "
                 + "-out NEW"
         case .notUTF8(let file): "\(file) is not UTF-8; save the file in UTF-8"
-        case .refused(let file, let words): "OpenSSL refuses the certificate in \(file): \(words)"
+        case .refused(let file, let words): "OpenSSL rejects the certificate in \(file): \(words)"
         }
     }
 

@@ -301,7 +301,7 @@ import Testing
         ])
         facts.node = .known(NodeFacts(name: "b"))
         let told = Assessment(facts).recovering
-        #expect(told == ["a does not answer."])
+        #expect(told == ["a does not respond."])
         (facts.node, facts.gaps) = (.known(NodeFacts(name: "c")), told)
         #expect(Assessment(facts).recovering == [] && Assessment(facts).unchecked == [])
     }

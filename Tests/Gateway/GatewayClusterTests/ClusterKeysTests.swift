@@ -103,7 +103,7 @@ import Testing
             #expect(refused.status == 409)
             let problem: ProblemBody = try refused.decoded()
             #expect(problem.code == "members-cut-off" && problem.members == ["node2"])
-            #expect(problem.detail.contains(#""node2" lacks the key"#))
+            #expect(problem.detail.contains(#""node2" does not have the key"#))
             #expect(calls.changes.isEmpty)
             #expect(served.node.script.withLock { $0.keys } == both)
             let forced = try served.post(use, to: "/keys?scope=cluster&force=true")

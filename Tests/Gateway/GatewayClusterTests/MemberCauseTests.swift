@@ -108,7 +108,7 @@ import Testing
         let observations = Self.observations([Self.saved, Self.saved, Self.saved])
         let found = Diagnosis(observations, of: "db-1", at: "10.0.0.7:7946")
         let diagnosis = try #require(found)
-        #expect(diagnosis.reason == "it answers over TCP, but not over UDP")
+        #expect(diagnosis.reason == "it responds over TCP, but not over UDP")
         #expect(
             diagnosis.advice == "Allow UDP to port 7946 of db-1 (10.0.0.7) in the firewall."
         )

@@ -65,7 +65,7 @@ import Testing
                 state: .dead,
                 since: Self.now,
                 diagnosis: Diagnosis(.processEnded, of: "member", at: "10.0.0.7:7946"),
-                evidence: [String](repeating: "A ping over UDP got no answer.", count: 100)
+                evidence: [String](repeating: "A ping over UDP got no response.", count: 100)
             )
         }
         let view = ClusterView(version: "1", clock: Self.now, troubles: troubles)

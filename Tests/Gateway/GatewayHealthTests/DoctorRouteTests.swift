@@ -145,7 +145,7 @@ import Testing
         #expect(body.silent.allSatisfy { $0.reason.hasSuffix(".") })
         // The links to all three work, but the doctor has heard nothing of two.
         #expect(!body.ok && body.verdict == .unknown && body.findings == [])
-        #expect(body.unchecked == ["mute and odd did not answer the doctor."])
+        #expect(body.unchecked == ["mute and odd did not respond to the doctor."])
     }
 
     @Test func `a member that answers with megabytes is cut off`() async throws {
@@ -155,7 +155,7 @@ import Testing
             return CallHandle { _ in }
         }
         let body: DoctorBody = try answer.decoded()
-        #expect(Set(body.silent.map(\.reason)) == ["Its answer is too large."])
+        #expect(Set(body.silent.map(\.reason)) == ["Its response is too large."])
     }
 
     @Test func `members that are no pingd are judged by others, and not asked`() async throws {

@@ -109,7 +109,9 @@ import Wire
     @Test func `a table in which a member that answers is dead is a finding`() async throws {
         let table: [MemberName: MemberState] = ["go1": .alive, "go2": .dead, "pingd": .alive]
         #expect(
-            try await findings(table) == ["views-differ: go2 answers pings, but is dead for go1."]
+            try await findings(table) == [
+                "views-differ: go2 responds to pings, but is dead for go1."
+            ]
         )
         #expect(try await findings(table, isSettled: false) == [])
     }

@@ -27,7 +27,7 @@ import Testing
             state: state,
             since: now - 5_000,
             diagnosis: cause.map { Diagnosis($0, of: name, at: "10.0.0.7:7946") },
-            evidence: ["A ping over UDP got no answer."]
+            evidence: ["A ping over UDP got no response."]
         )
     }
 
@@ -104,7 +104,7 @@ import Testing
             Self.witness("web3", [Self.trouble("db-1", .reportedByOthers, .dead)])
         )
         #expect(findings.map(\.code) == ["views-differ"])
-        #expect(findings[0].summary == "db-1 answers pings, but is dead for web2 and web3.")
+        #expect(findings[0].summary == "db-1 responds to pings, but is dead for web2 and web3.")
     }
 
     @Test func `a dead member that some have never known is not called alive`() {

@@ -169,8 +169,8 @@ import Testing
         unlink(place.file)
         let second = try NodeProcess("n", ["--data-dir", place.data])
         #expect(second.program.errors.wait(for: "the former journal is gone") != nil)
-        #expect(try second.ask("GET /status").body.contains("its former one is gone"))
-        #expect(try second.restarted().ask("GET /status").body.contains("its former one is gone"))
+        #expect(try second.ask("GET /status").body.contains("its previous one is gone"))
+        #expect(try second.restarted().ask("GET /status").body.contains("its previous one is gone"))
     }
 
     @Test func `what is no directory, or lies in none, is refused`() throws {

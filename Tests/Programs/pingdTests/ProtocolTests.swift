@@ -22,7 +22,7 @@ import Testing
     @Test func `a refused node says so, and never that it has joined`() throws {
         let picky = try NodeProcess("picky", ["--cidrs-allowed", "127.0.0.1/32"])
         let node = try NodeProcess("node", ["--advertise", "127.0.0.2", "--join", picky.address])
-        try eventually { try node.ask("GET /status").body.contains("node was refused") }
+        try eventually { try node.ask("GET /status").body.contains("node was rejected") }
         #expect(try node.ask("GET /readyz").status == 503)
         try eventually { node.program.errors.text.contains("refuses this node") }
         #expect(!node.program.errors.text.contains("joined the cluster"))

@@ -67,7 +67,7 @@ import Testing
         #expect(try node.ask("/send", ["--data", "{}"]).hasSuffix(" 403"))
         let second = try node.reload(
             "http-allow: read,send\nhttp-host: 'a b'\n",
-            until: "is not a host name"
+            until: "is not a hostname"
         )
         #expect(second.contains("error nothing was reloaded"))
         #expect(try node.ask("/send", ["--data", "{}"]).hasSuffix(" 403"))

@@ -124,7 +124,7 @@ import Testing
     @Test func `a host name is not a URL and has no port`() throws {
         for name in ["http://web1.example", "web1.example:8946"] {
             let refusal = try Settings.refusal(file: "http-host: ['\(name)']")
-            let beginning = "FILE:1: http-host: \"\(name)\" is not a host name"
+            let beginning = "FILE:1: http-host: \"\(name)\" is not a hostname"
             #expect(refusal?.sentence.hasPrefix(beginning) == true)
         }
     }

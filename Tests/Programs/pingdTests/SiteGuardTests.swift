@@ -83,10 +83,10 @@ import Testing
     @Test(arguments: [
         (
             "a.test: web", "b.test/metrics", "respond: 404",
-            "respond of b.test/metrics guards nothing"
+            "respond of b.test/metrics protects nothing"
         ),
-        ("a.test: web", "*/metrics", "respond: 404", "guards nothing"),
-        ("a.test/x/y: web", "a.test/x", "respond: 403", "guards nothing"),
+        ("a.test: web", "*/metrics", "respond: 404", "protects nothing"),
+        ("a.test/x/y: web", "a.test/x", "respond: 403", "protects nothing"),
         (#""*": web, a.test: web"#, "*/admin", lan, "a.test/admin leads to the service web"),
         (#""*": web, a.test: web"#, "*", "auth: l/v", "around the key auth of *"),
         (#""*.a.test": web, x.a.test: web"#, "x.a.test", lan, "*.a.test leads to the service"),
@@ -96,7 +96,7 @@ import Testing
         ("a.test: web", "a.test/in/index.html", "respond: 403", "a.test/in/ leads around"),
         ("a.test: web", "a.test/old", "redirect: /new/$1", "has a placeholder"),
         ("a.test: web", "a.test", "request-header: {X-Start: t=$msec}", "header X-Start of"),
-        ("a.test: web", "*", "redirect: /x", "in a circle"),
+        ("a.test: web", "*", "redirect: /x", "in a loop"),
     ])
     func `a rule without its effect still loads, and is a flaw unless it is intended`(
         publish: String,
@@ -111,7 +111,7 @@ import Testing
 
     @Test func `an answer at a mistyped host does not vouch for the guard beside it`() throws {
         let found = try Self.flaws("a.test: web", "b.test: {\(Self.lan)}, b.test/x: {redirect: /y}")
-        #expect(found == ["the key allow of b.test guards nothing that is published"])
+        #expect(found == ["the key allow of b.test protects nothing that is published"])
     }
 
     @Test(arguments: [
@@ -154,7 +154,7 @@ import Testing
             "--check-config", "--config", file.path, "--public-listen", address, "--bind",
             TestPort.address(), "--http", TestPort.address(),
         ])
-        #expect(check.status == 0 && check.errors.contains("guards nothing"), "\(check.errors)")
+        #expect(check.status == 0 && check.errors.contains("protects nothing"), "\(check.errors)")
         let node = try gateway(file)
         try eventually {
             try node.ask("GET /status").body.contains(#""rule-ineffective","severity":"error""#)

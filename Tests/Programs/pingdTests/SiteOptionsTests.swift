@@ -165,7 +165,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("--public-redirect b=B.", "(b to b)"), ("--public-redirect b=https://b:8", "circle"),
+        ("--public-redirect b=B.", "(b to b)"), ("--public-redirect b=https://b:8", "loop"),
         ("--public-redirect *.b=www.b", "(*.b to www.b to www.b)"),
         ("--public-redirect a=b", "also published"), ("--public-redirect b=a/x", "not a target"),
         ("--public-redirect b=a:81", "not a target"), ("--public-redirect b=*.a", "not a target"),

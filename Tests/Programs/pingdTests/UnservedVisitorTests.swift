@@ -51,7 +51,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("400 X", "web answers 400"), ("302 X|Location: http://localhost/", "in a loop"),
+        ("400 X", "web returns 400"), ("302 X|Location: http://localhost/", "in a loop"),
     ])
     func `a release that fails everyone is not well, and one that fails a robot is`(
         reply: String,
@@ -130,7 +130,7 @@ import Testing
         for _ in 0..<5 {
             #expect(throws: TestFailure.self) { try TestConnection(listener, trust: trust) }
         }
-        try expectFinding("refuse its certificate", at: node)
+        try expectFinding("reject its certificate", at: node)
     }
 
     @Test func `a balancer without the PROXY header is not well`() throws {

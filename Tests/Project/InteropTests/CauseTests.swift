@@ -106,13 +106,13 @@ struct CauseTests {
     @Test func `a stopped process`() throws {
         let cluster = try Cluster.start()
         cluster.db.program.send(signal: SIGSTOP)
-        try cluster.blame("unresponsive", words: "the program does not answer")
+        try cluster.blame("unresponsive", words: "the process does not respond")
     }
 
     @Test func `UDP that is blocked one way`() throws {
         let cluster = try Cluster.start()
         try cluster.network.refuseArrivals(at: cluster.db.place, "ipproto udp")
-        try cluster.blame("udp-blocked", words: "it answers over TCP, but not over UDP")
+        try cluster.blame("udp-blocked", words: "it responds over TCP, but not over UDP")
         try cluster.watcher.sees(alive: "db-1", "web1", "web2")
     }
 

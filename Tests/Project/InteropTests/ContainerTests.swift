@@ -75,7 +75,7 @@ struct ContainerTests {
         old.end()
         try eventually { try !node.ask("GET /services").body.contains(#""health":"healthy""#) }
         let admin = try container("admin", at: one)
-        try wait(at: node, for: "/status", toSay: "host name does not resolve")
+        try wait(at: node, for: "/status", toSay: "hostname does not resolve")
         #expect(try visit().status == 503 && visitByForward() == nil)
         try container("new shop", at: two)
         names.name("shop", two)

@@ -65,8 +65,8 @@ extension RealPrograms {
             try go.event("leave", of: "swift2", from: mark, within: Suspicion(members: 3).most)
             #expect(try GoTable.ask(go)["swift2"]?.state == .dead)
             let history = try watcher.curl("/history?member=swift2").body
-            #expect(history.contains("go1 was asked to ping it, and got no answer either."))
-            #expect(history.contains("This node declared it dead at once"))
+            #expect(history.contains("go1 was asked to ping it, and got no response either."))
+            #expect(history.contains("This node declared it dead immediately"))
         }
 
         @Test func `a suspected pingd refutes when it goes on`() throws {

@@ -8,7 +8,7 @@ const heard = () => { heardAt = Date.now(); };
 const lose = error => link?.abort(error);
 
 const HIDDEN = new Error("The page is hidden.");
-const AGAIN = new Error("The node asks to come back at once.");
+const AGAIN = new Error("The node asks to come back immediately.");
 
 const run = async () => {
   for (;;) {

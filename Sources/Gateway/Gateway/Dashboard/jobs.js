@@ -65,7 +65,7 @@ const jobPanel = (() => {
 
   const factsOf = job => [
     state === "dead" ? `${plural(job.attempts, "attempt")}, ${
-      job.givenUp ? "a worker refused a retry" : `out of ${shown(job.reason, 20)}`}`
+      job.givenUp ? "a worker declined a retry" : `out of ${shown(job.reason, 20)}`}`
       : `${number(job.attempt)} of ${plural(job.attempts, "attempt")}`,
     job.addedAt && `added ${ago(Date.parse(job.addedAt))}`,
     job.diedAt && `given up ${ago(Date.parse(job.diedAt))}`,

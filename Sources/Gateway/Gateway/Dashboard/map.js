@@ -161,7 +161,7 @@ const radar = (() => {
     for (let power = scale.low; power <= scale.high; power += 1) {
       label(milliseconds(10 ** power), radius(10 ** power), taken);
     }
-    label("no answer", 1, taken);
+    label("no response", 1, taken);
   };
   const label = (text, far, taken) => {
     const half = context.measureText(text).width / 2 + 4;

@@ -5,12 +5,13 @@ const matrix = (() => {
   /* For each state of a link: a letter and a word as in `pingctl doctor --links`, and a meaning. */
   const SIGNS = new Map(Object.entries({
     "ok": ["·", "ok", "works"], "process-ended": ["R", "refused", "connections are refused"],
-    "unresponsive": ["H", "hangs", "connects, but does not answer"],
+    "unresponsive": ["H", "hangs", "connects, but does not respond"],
     "udp-blocked": ["U", "no-udp", "UDP is blocked"],
     "tcp-blocked": ["T", "no-tcp", "TCP is blocked"],
     "one-way": ["O", "one-way", "works in one direction only"],
-    "unreachable": ["X", "silent", "nothing answers"],
-    "lossy-link": ["L", "loss", "packets are lost"], "slow-link": ["S", "slow", "answers are slow"],
+    "unreachable": ["X", "silent", "nothing responds"],
+    "lossy-link": ["L", "loss", "packets are lost"],
+    "slow-link": ["S", "slow", "responses are slow"],
     "mtu-black-hole": ["M", "mtu", "large packets are lost"],
     "flapping": ["F", "flaps", "comes and goes"], "unknown": ["?", "unknown", "not known"],
   }));

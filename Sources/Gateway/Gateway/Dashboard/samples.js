@@ -27,7 +27,7 @@ const samples = (() => {
   let picked = null;
 
   const shownCharts = [
-    makeChart($("c-visitors"), { title: "Visitors of this node", kind: "stack", words: rate,
+    makeChart($("c-visitors"), { title: "Clients of this node", kind: "stack", words: rate,
       series: VISITORS }),
     makeChart($("c-members"), { title: "Members", kind: "stack", isWhole: true, words: number,
       mark: compact, mayCut: true, series: [{ column: "alive", label: "alive", tone: "alive" },

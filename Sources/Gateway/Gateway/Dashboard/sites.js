@@ -73,7 +73,7 @@ const sites = (() => {
       $("sites").hidden = states.length === 0;
     }
     put($("sites-note"), [
-      all.length > 0 ? "requests of the last minute, at all gateways" : "no gateway answers",
+      all.length > 0 ? "requests of the last minute, at all gateways" : "no gateway responds",
       silent.length > 0 ? `the sites of ${someNames(silent)} are not known` : "",
       all.length > LIMITS.sites ? `${LIMITS.sites} of ${number(all.length)} are shown` : "",
     ].filter(Boolean).join("; "));

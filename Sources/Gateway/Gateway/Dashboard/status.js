@@ -61,7 +61,7 @@ const headline = (wrong, missing) => {
   }
   if (missing > 0) {
     return ["warning",
-      missing === 1 ? "One member does not answer" : `${number(missing)} members do not answer`];
+      missing === 1 ? "One member does not respond" : `${number(missing)} members do not respond`];
   }
   if (doctor.verdict() === "wrong") return ["warning", "The doctor’s last run found a problem"];
   if (isRecovering()) {
@@ -94,8 +94,8 @@ const statusNote = counts => {
   const parts = [];
   const here = members.size - counts.left;
   if (report?.observes !== undefined && !report.ready) {
-    return members.size === 0 ? "No member has answered yet."
-      : "No member answers. The list below is the last one that was known.";
+    return members.size === 0 ? "No member has responded yet."
+      : "No member responds. The list below is the last one that was known.";
   }
   if (here <= 1 && report?.observes === undefined) parts.push(`No other member is known yet${report === null ? ""
     : `; others join with --join ${shown(report.address, 60)}`}.`);

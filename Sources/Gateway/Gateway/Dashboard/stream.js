@@ -10,11 +10,11 @@ const GAPS = { forgotten: "Some events are missing, because the node keeps only 
   restarted: "The node restarted; events from that time are missing.",
   undelivered: "Some user events may not have reached the node.",
   "unknown-number": "The node has restarted the numbers of its events.",
-  "too-slow": "Some events are missing, because too many came at once." };
+  "too-slow": "Some events are missing, because too many came at the same time." };
 /* For each type of event about a member: a label, its colour, and words that follow the name. */
 const KINDS = { "member-join": ["joined", "alive", "has joined"],
   "member-update": ["updated", "left", "has new tags"],
-  "member-suspect": ["suspect", "suspect", "does not answer, and is suspect"],
+  "member-suspect": ["suspect", "suspect", "does not respond, and is suspect"],
   "member-alive": ["alive", "alive", "is alive again"],
   "member-dead": ["dead", "dead", "is dead"], "member-leave": ["left", "left", "has left"],
   "name-conflict": ["conflict", "dead", "is the name of two nodes"] };

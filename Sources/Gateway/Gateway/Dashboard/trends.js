@@ -10,13 +10,13 @@ const paintVisitors = () => {
   const isGateway = samples.newest("servedPerSecond") !== null;
   $("visitors").hidden = !isGateway && $("sites").hidden;
   $("c-visitors").parentNode.hidden = !isGateway;
-  put($("t-visitors-title"), `Visitors of this node, ${shown(self, LIMITS.name)}`);
+  put($("t-visitors-title"), `Clients of this node, ${shown(self, LIMITS.name)}`);
   const parts = VISITORS.map(({ column, label }) => [label, samples.lastMinute(column)]);
   const total = parts.reduce((sum, [, value]) => sum + value, 0);
   const isKnown = parts.every(([, value]) => value !== null);
   big("t-visitors", isKnown ? rate(total) : "–", isKnown ? "requests in the last minute" : "");
   put($("t-visitors-more"), !isGateway && samples.last !== undefined
-    ? "This node has no public listener. The page of each gateway shows its visitors."
+    ? "This node has no public listener. The page of each gateway shows its clients."
     : !isKnown ? "not known" : parts.filter(([, value]) => value > 0)
       .map(([label, value]) => `${percent(value / total)} ${label}`).join(", "));
   paintTrends();

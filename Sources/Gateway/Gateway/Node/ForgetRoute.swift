@@ -206,7 +206,7 @@ struct ForgetRoute: NodeFeature {
 extension Problem {
     fileprivate static func deathNotConfirmed(_ name: String) -> Problem {
         let detail: String =
-            "No other member answers, so \"\(name)\" may be alive."
+            "No other member responds, so \"\(name)\" may be alive."
         return Problem(.serviceUnavailable, .membersNotKnown, detail)
     }
 }

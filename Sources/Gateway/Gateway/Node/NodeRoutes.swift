@@ -130,7 +130,9 @@ struct HealthRoute: Sendable {
         if readiness.listedElsewhere != nil {
             return "Members still list the node's name at another address."
         }
-        if access == nil, !readiness.isReady { return "No member of the observed cluster answers." }
+        if access == nil, !readiness.isReady {
+            return "No member of the observed cluster responds."
+        }
         if readiness.isReady { return "The node is still looking for members of its cluster." }
         return "The node has not reached another member of the cluster yet."
     }

@@ -68,7 +68,7 @@ package struct Assessment: Sendable {
         let gaps: [String] = unchecked.filter { seen.insert($0).inserted }
         let quiet: String =
             facts.viewpoint == .inside
-            ? "No node that was asked reports a fault." : "The members' answers show no fault."
+            ? "No node that was asked reports a fault." : "The members' responses show no fault."
         let nodes: [PromiseCheck] =
             gaps.isEmpty
             ? [PromiseCheck(.nodes, nil, .holds, quiet)]

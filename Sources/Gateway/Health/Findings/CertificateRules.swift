@@ -140,7 +140,7 @@ struct CertificateRules {
                     ("the CA differs", "Give all gateways the same public-acme-directory.")
                 case .otherSecret:
                     ("the secret differs", "Give all gateways the same public-acme-secret-file.")
-                case .silent: ("calls get no answer", "Find the cause with pingctl doctor.")
+                case .silent: ("calls get no response", "Find the cause with pingctl doctor.")
                 }
             return FindingBody(
                 .certificatesUnshared,
@@ -188,7 +188,7 @@ struct CertificateRules {
                     as: .note,
                     of: name,
                     about: host,
-                    "\(name) has several certificates for \(host), in \(files.inWords). Visitors "
+                    "\(name) has several certificates for \(host), in \(files.inWords). Clients "
                         + "get a trusted one first, and then the one that lasts longest.",
                     advice: "Remove the others from public-cert, and reload."
                 )

@@ -57,7 +57,7 @@ struct ExpectationRules {
         let setting = isSite ? "publish or site" : "forward"
         let victims =
             isSite
-            ? "Visitors of \(expected.sites.sorted().inWords) at \(node.name) get 503"
+            ? "Clients of \(expected.sites.sorted().inWords) at \(node.name) get 503"
             : "Connections to \(expected.forwards.sorted().inWords) at \(node.name) fail"
         let kind = !expected.hasOtherKind ? "" : isSite ? " for HTTP" : " with tcp://"
         return FindingBody(

@@ -17,7 +17,7 @@ enum JoinRules {
         let reasons: [String] = node.joinFailures.map(\.asSentence)
         let summary =
             isRefused
-            ? "\(node.name) was refused by the cluster that it is to join."
+            ? "\(node.name) was rejected by the cluster that it is to join."
             : "\(node.name) has reached no member of its cluster since its start."
         return [
             FindingBody(

@@ -69,7 +69,7 @@ struct MemberRules: Sendable {
             since: hasList ? member.since : nil,
             "\(name) has failed: it is gone, and was not seen to leave.",
             advice: "Check \(name)\(place), and start it again."
-                + (removal.map { " If it is gone for good, \($0)." } ?? ""),
+                + (removal.map { " If it is gone permanently, \($0)." } ?? ""),
             evidence: member.evidence + (member.isCalledLeft ? [leave] : [])
         )
     }
@@ -104,7 +104,8 @@ struct MemberRules: Sendable {
             finding.summary =
                 "\(name) is dead, and \(successor) has its address \(dead.address) now."
             let naming: String =
-                there[0].program() == .pingd ? ShellWord.option("--name", name) : "its former name"
+                there[0].program() == .pingd
+                ? ShellWord.option("--name", name) : "its previous name"
             finding.advice =
                 "If \(successor) is the same machine, start it with \(naming); otherwise "
                 + "\(forgetting(name))."
@@ -128,7 +129,7 @@ struct MemberRules: Sendable {
             .subtracting(members.notable.map(\.address)).sorted()
         guard let first = silent.first, let reason = joins[first] else { return [] }
         return [
-            "No member has ever answered at \(silent.inWords) of --join, so a part of the cluster "
+            "No member has ever responded at \(silent.inWords) of --join, so a part of the cluster "
                 + "may be missing (\(first): \(reason)). Check the network, or remove unused "
                 + "addresses from the list and restart this node."
         ]
@@ -167,7 +168,7 @@ struct MemberRules: Sendable {
         }
         let unclear: [String] = away.filter { hosts[$0.host]?.count != 1 }.map(\.name)
         let doubt: String =
-            "It is not known whether \(unclear.inWords) left for good: a program on the same "
+            "It is not known whether \(unclear.inWords) left permanently: a program on the same "
             + "machine keeps connecting with another key or label."
         return (findings, unclear.isEmpty ? [] : [doubt])
     }
@@ -204,7 +205,7 @@ extension FindingBody {
             as: severity,
             of: name,
             since: since,
-            "\(name) does not answer the probes of other members.",
+            "\(name) does not respond to the probes of other members.",
             advice: "Check the load and the network of \(name).",
             evidence: evidence
         )

@@ -113,11 +113,11 @@ extension RefusedToken {
             .tokenRefused,
             of: node,
             about: subject ?? path,
-            "\(node) keeps refusing requests to \(path): their token "
-                + (isKnown ? "lacks the permission." : "is not in its file of tokens."),
+            "\(node) keeps rejecting requests to \(path): their token "
+                + (isKnown ? "does not have the permission." : "is not in its file of tokens."),
             advice: "Give the program that sends them a token that permits this, or correct "
                 + "http-token-file on \(node) and reload.",
-            evidence: ["\(count) requests were refused."]
+            evidence: ["\(count) requests were rejected."]
         )
     }
 }

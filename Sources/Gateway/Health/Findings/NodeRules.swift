@@ -75,7 +75,7 @@ enum NodeRules {
                 of: node.name,
                 "\(node.name) could not load "
                     + (node.reload.lacksGuard
-                        ? "its settings, and serves a site without their new guard."
+                        ? "its settings, and serves a site without their new access rule."
                         : "a setting or certificate; its next start may fail."),
                 advice: "On \(node.name), correct this and reload again: \(reason)"
                     + (reason.hasSuffix("?") ? "" : ".")
@@ -126,7 +126,7 @@ enum NodeRules {
                 .gatewayRefused,
                 of: node.name,
                 about: service,
-                "\(node.name) refuses the visitors that \(gateways.inWords) would send to the "
+                "\(node.name) rejects the clients that \(gateways.inWords) would send to the "
                     + "service \(service).",
                 advice: "On \(node.name), add \(gateways.inWords) to service-allow, and reload."
             )
@@ -186,9 +186,9 @@ enum NodeRules {
                 as: isOver ? .note : nil,
                 of: node.name,
                 isOver
-                    ? "\(node.name) answered late"
+                    ? "\(node.name) responded late"
                         + (wasForming ? " while its cluster formed." : " more than 2 min ago.")
-                    : "\(node.name) answers late, so it may declare living members dead.",
+                    : "\(node.name) responds late, so it may declare live members dead.",
                 advice: "Check the CPU time, the memory and the network of its machine.",
                 evidence: evidence
             )
@@ -321,7 +321,7 @@ enum NodeRules {
                 FindingBody(
                     .connectionsRefused,
                     of: node.name,
-                    "\(node.name) refused \(refused) HTTP connections \(recently(node)).",
+                    "\(node.name) rejected \(refused) HTTP connections \(recently(node)).",
                     advice: "Check that clients close unused connections, or raise "
                         + "http-max-connections or public-max-connections."
                 )

@@ -172,7 +172,7 @@ struct QueueRules {
                 "In the queue \(queue.name), \(counted(queue.failing, "job has", "jobs have")) "
                     + "failed three times or more.",
                 advice:
-                    "Mend the cause; the jobs are tried again until they become dead letters. To "
+                    "Fix the cause; the jobs are tried again until they become dead letters. To "
                     + "see their errors: pingctl queues jobs \(queue.name)."
             )
         }
@@ -228,7 +228,7 @@ struct QueueRules {
                 .queueFilling,
                 about: queue.name,
                 "The queue \(queue.name) is \(Int(min(share, 1) * 100)) % full; a full queue "
-                    + "refuses jobs.",
+                    + "rejects jobs.",
                 advice: "\(first) Or raise --queue-bytes at \(queue.holders.inWords)."
             )
         }
@@ -305,7 +305,7 @@ struct QueueRules {
                 "\(member) has stopped serving the jobs on its disk. Those without another copy "
                     + "cannot run or be counted.",
                 advice: "Start it again; if it runs, check its disk: pingctl doctor. If it is gone "
-                    + "for good, \(forgetting(member)).",
+                    + "permanently, \(forgetting(member)).",
                 evidence: facts.holding.isEmpty ? ["No other member holds queues."] : []
             )
         }

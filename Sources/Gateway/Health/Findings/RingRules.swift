@@ -26,7 +26,7 @@ struct RingRules: Sendable {
             FindingBody(
                 .instanceLost,
                 about: instance.subject,
-                "\(instance.staleness), and no living member has its name or address.",
+                "\(instance.staleness), and no live member has its name or address.",
                 advice: "Start it again, or forget it on the program's ring page. Until then it "
                     + "counts as unhealthy.",
                 evidence: [instance.holding]

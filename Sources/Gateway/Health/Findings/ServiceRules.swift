@@ -160,7 +160,7 @@ struct ServiceRules: Sendable {
         guard !outdated.isEmpty else { return nil }
         return FindingBody(
             .newAddressFailing,
-            "The service \(service.name) still uses its former address at \(outdated.inWords), "
+            "The service \(service.name) still uses its previous address at \(outdated.inWords), "
                 + "because the new one fails its check.",
             advice:
                 "Keep the old application running, and start the new one or correct its address."
@@ -181,8 +181,8 @@ struct ServiceRules: Sendable {
         members(of: service, with: \.isNameUnconfirmed).map {
             FindingBody(
                 .nameNotResolving,
-                "The host name of the service \(service.name) does not resolve at \($0), because "
-                    + "the resolver gives no answer. Its last addresses serve.",
+                "The hostname of the service \(service.name) does not resolve at \($0), because "
+                    + "the resolver does not respond. Its last addresses serve.",
                 advice: "Repair the resolver there. Until then, an application that restarts "
                     + "gets no requests."
             )
@@ -193,7 +193,7 @@ struct ServiceRules: Sendable {
         members(of: service, with: \.hasUnusedAddresses).map {
             FindingBody(
                 .addressesUnused,
-                "The host name of the service \(service.name) has more addresses than \($0) "
+                "The hostname of the service \(service.name) has more addresses than \($0) "
                     + "can use.",
                 advice: "A name has at most 64 instances. Divide the addresses among several "
                     + "names or nodes."

@@ -146,7 +146,7 @@ package struct SiteFacts: Sendable {
                     .serviceUnguarded,
                     of: name,
                     about: service,
-                    "Visitors of the service \(service) must log in, but any member can reach it "
+                    "Clients of the service \(service) must log in, but any member can reach it "
                         + "at \(name) by the API's proxy, and name any user.",
                     advice: "On \(name), let service-allow admit only the gateways, and reload. "
                         + "Protect the gateways' own API with tokens."
@@ -169,7 +169,7 @@ package struct SiteFacts: Sendable {
 
     private func differences(at name: String) -> [FindingBody] {
         differences.map { difference in
-            let lost = "Visitors of \(difference.site) change their instance"
+            let lost = "Clients of \(difference.site) change their instance"
             let other: String = difference.member
             let (summary, setting): (String, String) =
                 switch difference.kind {

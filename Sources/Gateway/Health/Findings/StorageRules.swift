@@ -51,7 +51,7 @@ struct StorageRules {
         FindingBody(
             .journalFailing,
             of: node.name,
-            "The disk of \(node.name) is full or nearly full, so it refuses new messages and jobs; "
+            "The disk of \(node.name) is full or nearly full, so it rejects new messages and jobs; "
                 + "small ones may still fit.",
             advice: "Free some space or inodes on the disk of its data directory, or purge a "
                 + "backlog.",

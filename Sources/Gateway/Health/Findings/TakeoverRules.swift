@@ -93,7 +93,7 @@ struct TakeoverRules {
         FindingBody(
             .journalRestored,
             of: node,
-            "\(node) has started with an empty journal, because its former one is gone: its "
+            "\(node) has started with an empty journal, because its previous one is gone: its "
                 + "messages are missing, as are jobs that no other member has.",
             advice: "Unless that was intended, restore a backup, or have its senders repeat what "
                 + "was not finished."
@@ -114,5 +114,6 @@ struct TakeoverRules {
         )
     }
 
-    private static let proof: String = "A member has had messages of it that its journal lacks."
+    private static let proof: String =
+        "A member has had messages of it that are not in its journal."
 }

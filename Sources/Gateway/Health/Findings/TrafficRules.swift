@@ -186,7 +186,7 @@ struct TrafficRules {
                 + "--service-connections."
         } else if all.contains(where: \.hasBadResponse) {
             "The application may take its response for a good one. Ask it directly with "
-                + "curl -i, and mend what is malformed or missing."
+                + "curl -i, and fix what is malformed or missing."
         } else if has("upstream-unreachable") {
             "Check that the application runs and listens. To see its address: pingctl services "
                 + "\(service)."
@@ -215,7 +215,7 @@ struct TrafficRules {
             .fileUnreadable,
             of: node.name,
             about: service,
-            "Visitors of \(service) get 403 for a file that pingd at \(node.name) may not read.",
+            "Clients of \(service) get 403 for a file that pingd at \(node.name) may not read.",
             advice: "Let pingd's user read it and the folders above it, or move it elsewhere.",
             evidence: ["The latest is \(file)."]
         )

@@ -46,7 +46,7 @@ package struct ViewRules: Sendable {
             let claim: String
             var evidence: [String] = []
             switch sign {
-            case .answersPings: claim = "answers pings, but is dead"
+            case .answersPings: claim = "responds to pings, but is dead"
             case .listedBy(let holders):
                 let verb: String = members.count == 1 ? "is" : "are"
                 claim = "\(verb) alive for some members, but dead or unknown"

@@ -57,7 +57,7 @@ struct VisitorRules {
     var hanging: [FindingBody] {
         first(ofEach: \.service, all.filter { $0.reason == .gaveUp }).map { found in
             let service: String = found.service ?? ""
-            let clients: String = found.site.map { "visitors of \($0)" } ?? "clients"
+            let clients: String = found.site.map { "clients of \($0)" } ?? "clients"
             return FindingBody(
                 .serviceHanging,
                 as: found.isOfOneClient ? .note : nil,
@@ -86,8 +86,8 @@ struct VisitorRules {
                 about: found.site,
                 since: found.since,
                 found.isOfOneClient
-                    ? "One visitor \(place) is redirected in a loop."
-                    : "Most visitors \(place) are not served: \(cause).",
+                    ? "One client \(place) is redirected in a loop."
+                    : "Most clients \(place) are not served: \(cause).",
                 advice: advice,
                 evidence: evidence(found)
             )
@@ -99,7 +99,7 @@ struct VisitorRules {
         return switch found.reason {
         case .badRequest:
             (
-                "\(service) answers 400",
+                "\(service) returns 400",
                 "Check that the application accepts the site's name, or take its last release back."
             )
         case .loop:
@@ -110,7 +110,7 @@ struct VisitorRules {
             )
         case .certificate:
             (
-                "they refuse its certificate",
+                "they reject its certificate",
                 "Give public-cert on \(name) a file with the intermediate certificates, and "
                     + "reload. For a CA of your own, add its root to that machine's roots."
             )

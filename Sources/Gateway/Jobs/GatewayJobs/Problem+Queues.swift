@@ -33,7 +33,7 @@ extension Problem {
     static func holderUnavailable(_ members: [String], isSafe: Bool = true) -> Problem {
         let subject = members.isEmpty ? "No holder" : "No holder of the queue (\(list(members)))"
         let detail =
-            "\(subject) has answered; the request may have been carried out. pingctl doctor "
+            "\(subject) has responded; the request may have been carried out. pingctl doctor "
             + "looks for the cause."
         let retry: Retry = isSafe ? .afterOneSecond : .useless
         return Problem(.serviceUnavailable, .holderUnavailable, detail, retry: retry)

@@ -92,7 +92,7 @@ struct SteeringRoute: Sendable {
         let states = Set(texts.compactMap(JobView.State.init))
         guard states.count == Set(texts).count, states.isSubset(of: QueueClient.purgedStates) else {
             let reason: String =
-                "states may have waiting, delayed and running; /discard deletes dead letters."
+                "states is limited to waiting, delayed and running; /discard deletes dead letters."
             throw .invalidRequest(field: "states", reason: reason)
         }
         return states

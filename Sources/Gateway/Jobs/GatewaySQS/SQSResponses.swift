@@ -60,7 +60,7 @@ extension Handling {
     {
         let late: @Sendable () -> Response = {
             let message =
-                "No holder of the queue has answered; the request may have been carried out."
+                "No holder of the queue has responded; the request may have been carried out."
             return SQSError(.serviceUnavailable, message).response
         }
         return .task(Deadline(time, response: late)) {

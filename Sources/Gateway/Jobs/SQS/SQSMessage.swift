@@ -58,7 +58,9 @@ package struct SQSMessage: Equatable, Sendable {
     private static func attributes(in object: SQSParameters) throws(SQSError) -> [MessageAttribute]
     {
         guard object.members.count <= 10 else {
-            throw .invalid("A message may have 10 attributes, and not \(object.members.count).")
+            throw .invalid(
+                "A message is limited to 10 attributes, but this one has \(object.members.count)."
+            )
         }
         var rest: SQSParameters = object
         return try object.members.map { member throws(SQSError) in

@@ -220,7 +220,8 @@ package struct SQSRequest: Equatable, Sendable {
             throw SQSError(.emptyBatchRequest, "The batch has no entry.")
         }
         guard objects.count <= 10 else {
-            let message: String = "A batch may have 10 entries, and not \(objects.count)."
+            let message: String =
+                "A batch is limited to 10 entries, but this one has \(objects.count)."
             throw SQSError(.tooManyEntriesInBatchRequest, message)
         }
         var ids: [String] = []

@@ -306,7 +306,7 @@ extension GatewayStartError: CustomStringConvertible {
         case .threadsOutOfRange(let threads):
             "the HTTP API must have \(GatewaySettings.threadRange.lowerBound) to "
                 + "\(GatewaySettings.threadRange.upperBound) threads, not \(threads)"
-        case .invalidHostName(let name): "\(name) is not a host name; write it without a port"
+        case .invalidHostName(let name): "\(name) is not a hostname; write it without a port"
         case .notAnAddress(let host):
             "\(listener) cannot listen on \(host); use an IP address"
         case .addressInUse(let address):

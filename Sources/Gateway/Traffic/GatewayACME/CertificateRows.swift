@@ -157,7 +157,7 @@ extension GatewayCertificates {
                 "See pingctl status; after 10 min it orders alone."
             )
         case (.order(by: name), .gateways(let names)?):
-            ("no answer of \(names.inWords)", "See pingctl doctor.")
+            ("no response from \(names.inWords)", "See pingctl doctor.")
         case (.order(by: name), _), (.pause, _), (.rest, _):
             ("the order waits within the CA's limits", "Wait; it begins by itself.")
         case (.awaitOrder(of: name), _):

@@ -110,7 +110,7 @@ extension HostState {
         }
         if history.refusedUntil > now {
             let time = CertificateBody.text(history.refusedUntil)
-            limits.append("The CA has asked to wait until \(time), and may refuse.")
+            limits.append("The CA has asked to wait until \(time), and may reject the order.")
         }
         return limits
     }

@@ -168,7 +168,7 @@ struct ChallengeTest: Sendable {
             if reply.status == 200, reply.body == Array(token.utf8) { return nil }
             return (300..<400).contains(reply.status)
                 ? "port 80 of \(host) redirects the challenge"
-                : "port 80 of \(host) answers \(reply.status), and is not one of these gateways"
+                : "port 80 of \(host) returns \(reply.status), and is not one of these gateways"
         } catch {
             return "port 80 of \(error.words)"
         }

@@ -51,7 +51,7 @@ final class WebClient: Sendable {
             running.finish()
         }
         let result = await waiter.wait(within: timeout)
-        return try (result ?? .failure(collector.failure("it does not answer in time"))).get()
+        return try (result ?? .failure(collector.failure("it does not respond in time"))).get()
     }
 
     private func client(for server: UpstreamAddress) throws(OrderFailure) -> UpstreamClient {

@@ -116,7 +116,7 @@ struct BenchCommand: NodeCommand {
         }
         session.show(json) {
             "\(run.times.count) sent, \(run.failed) failed, of \(size.bytes) bytes, "
-                + "\(concurrency) at once, in \(Milliseconds.text(elapsed)) ms\n"
+                + "\(concurrency) at a time, in \(Milliseconds.text(elapsed)) ms\n"
                 + "\(rate) messages a second\n"
                 + (run.times.isEmpty ? "" : "\n" + report.table(for: session.console))
         }

@@ -67,7 +67,7 @@ enum HTTPSettings: SettingGroup {
     private static func host(_ text: String) throws(SettingError) -> String {
         guard !text.contains(where: { " :/".contains($0) }) else {
             let step: String = "write it without http:// and port"
-            throw SettingError("\(text.quoted) is not a host name", nextStep: step, ofTarget: true)
+            throw SettingError("\(text.quoted) is not a hostname", nextStep: step, ofTarget: true)
         }
         return try PlainText.line(text, limitBytes: 255)
     }

@@ -98,7 +98,7 @@ extension Configuration {
         if let cycle = published.redirectCycle {
             throw refusal(
                 of: ["public-redirect"],
-                "\(cycle[0]) is redirected in a circle (\(cycle.joined(separator: " to ")))",
+                "\(cycle[0]) is redirected in a loop (\(cycle.joined(separator: " to ")))",
                 nextStep: "use a target that is not redirected"
             )
         }

@@ -106,7 +106,7 @@ extension Daemon {
 
     /// The line that `systemctl status` shows.
     private func status(of observer: ClusterObserver) -> String {
-        guard observer.isCurrent else { return "observing: no member has answered" }
+        guard observer.isCurrent else { return "observing: no member has responded" }
         let members: [Member] = observer.snapshot.members
         return
             "observing: \(members.count { $0.state == .alive }) of \(members.count) members alive"

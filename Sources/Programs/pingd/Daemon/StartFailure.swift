@@ -171,11 +171,11 @@ extension DaemonExit {
     static let help = """
         EXIT CODES
           0    left the cluster and stopped, after SIGTERM, SIGINT or POST /leave
-          1    --join-once or --reload, and no node answered
+          1    --join-once or --reload, and no node responded
           64   a flag is wrong
           71   the system has no descriptors, memory, threads or disk space left
           77   another member has this name; do not restart without another --name
           78   a setting cannot work: a wrong value, a file, a port that is in use
-          130, 143  stopped at once by a second SIGINT or SIGTERM
+          130, 143  stopped immediately by a second SIGINT or SIGTERM
         """
 }

@@ -74,16 +74,16 @@ extension MemberCause {
     ) -> String {
         switch self {
         case .processEnded:
-            return "\(place.port) refuses connections; the program has ended, or a firewall "
+            return "\(place.port) refuses connections; the process has exited, or a firewall "
                 + "rejects them"
-        case .tcpBlocked: return "it answers over UDP, but not over TCP"
+        case .tcpBlocked: return "it responds over UDP, but not over TCP"
         case .lossy, .slow, .blackHole, .flapping, .crashLoop, .stuck:
             return statistics.words(for: self)
-        case .notJoined: return "it answers pings, but does not know the other members"
+        case .notJoined: return "it responds to pings, but does not know the other members"
         case .unexplained: return "this node has not seen the cause"
         case .unresponsive:
-            return "\(place.port) accepts connections, but the program does not answer"
-        case .udpBlocked: return "it answers over TCP, but not over UDP"
+            return "\(place.port) accepts connections, but the process does not respond"
+        case .udpBlocked: return "it responds over TCP, but not over UDP"
         case .oneWay: return "its packets arrive, but it does not receive any"
         case .unreachable:
             return "its machine is off, or the network is cut"
@@ -99,9 +99,9 @@ extension MemberCause {
                 return "it advertises \(place.address), where others cannot reach it; its packets "
                     + "come from \(source)"
             }
-            return "\(place.address) accepts connections, but closes them or answers wrongly; "
+            return "\(place.address) accepts connections, but closes them or responds wrongly; "
                 + "either a forwarder has lost its program, or the label differs, or another "
-                + "program answers"
+                + "program responds"
         case .selfImpaired: return "this node itself was paused, so it may be wrong"
         case .reportedByOthers:
             let witnesses = observations.witnesses
@@ -132,14 +132,15 @@ extension MemberCause {
         case .notReturned:
             return "Start \(member) on \(host) again, or \(forgetting(member))."
         case .unresponsive:
-            return "Check the process on \(host): it may be stopped, or lack CPU time or memory."
+            return
+                "Check the process on \(host): it may be stopped, or short of CPU time or memory."
         case .udpBlocked:
             return "Allow UDP to \(port) of \(member) (\(host)) in the firewall."
         case .oneWay:
             return "Check the firewalls and routes to \(host), \(port), TCP and UDP."
         case .unreachable:
             return "Check whether \(host) runs, then the network and the firewalls between. If it "
-                + "is gone for good, \(forgetting(member))."
+                + "is gone permanently, \(forgetting(member))."
         case .otherKey:
             return
                 "Compare the keys of \(member) with those of the others. A node that has missed a "

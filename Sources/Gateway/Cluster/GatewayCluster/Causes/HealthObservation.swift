@@ -41,12 +41,12 @@ extension MemberObservation.Fact {
                 return [
                     EvidencePart(
                         "accusation",
-                        "Another member reported that it does not answer."
+                        "Another member reported that it does not respond."
                     )
                 ]
             }
             return [
-                EvidencePart("accusation", by: name, "\(name) reported that it does not answer.")
+                EvidencePart("accusation", by: name, "\(name) reported that it does not respond.")
             ]
         case .suspicionExpired(let time, let confirmations):
             let others = "\(confirmations) more \(confirmations == 1 ? "member" : "members")"
@@ -57,8 +57,8 @@ extension MemberObservation.Fact {
             return [EvidencePart("declaration", by: name, "\(name) declared it dead.")]
         case .crashed(let name):
             let text =
-                "\(name ?? "This node") declared it dead at once, because its port refuses "
-                + "connections and it answers no ping."
+                "\(name ?? "This node") declared it dead immediately, because its port refuses "
+                + "connections and it does not respond to pings."
             return [EvidencePart("declaration", by: name, result: "refused", text)]
         case .refuted:
             // Also true of a member that has restarted, and was never suspect.
@@ -69,7 +69,7 @@ extension MemberObservation.Fact {
         case .nameVoted(let isOwn, let votes, let all, let address):
             let text =
                 all == 0
-                ? "Members were asked which node has the name; none answered."
+                ? "Members were asked which node has the name; none responded."
                 : "Members were asked which node has the name; \(votes) of \(all) answers name "
                     + "this one."
             return [EvidencePart("vote", result: isOwn ? "own" : address, text)]
@@ -79,7 +79,7 @@ extension MemberObservation.Fact {
 
 extension MissedProbe {
     fileprivate var parts: [EvidencePart] {
-        var parts = [EvidencePart("ping", result: "no-answer", "A ping over UDP got no answer.")]
+        var parts = [EvidencePart("ping", result: "no-answer", "A ping over UDP got no response.")]
         parts += helpers.map(\.part)
         if let text = streamPing.text {
             parts.append(EvidencePart("tcp-ping", result: streamPing.rawValue, text))
@@ -100,8 +100,8 @@ extension MissedProbe.Helper {
     fileprivate var part: EvidencePart {
         let text =
             switch answer {
-            case .reached: "\(name) was asked to ping it, and got an answer."
-            case .notReached: "\(name) was asked to ping it, and got no answer either."
+            case .reached: "\(name) was asked to ping it, and got a response."
+            case .notReached: "\(name) was asked to ping it, and got no response either."
             case .refused: "\(name) was asked to try it, and its connection was refused too."
             case .silent: "\(name) was asked to ping it, but did not report a result."
             }
@@ -113,10 +113,10 @@ extension MissedProbe.StreamPing {
     /// `nil` if no ping was sent over TCP.
     fileprivate var text: String? {
         switch self {
-        case .answered: "It answered a ping over TCP."
+        case .answered: "It responded to a ping over TCP."
         case .refused: "The TCP connection was refused."
-        case .unanswered: "It accepted a TCP connection, but did not answer."
-        case .stranger: "A TCP connection was accepted, and then closed or answered wrongly."
+        case .unanswered: "It accepted a TCP connection, but did not respond."
+        case .stranger: "A TCP connection was accepted, and then closed or got a wrong response."
         case .timedOut: "No TCP connection was made in time."
         case .noRoute: "There is no route to its address."
         case .notTried: nil

@@ -46,8 +46,8 @@ package struct LinkStatistics: Sendable {
         switch cause {
         case .lossy: return loss
         case .slow:
-            guard let roundTrip, let probeTimeout else { return "answers come late" }
-            return "answers take \(roughly(roundTrip)), and probe-timeout is "
+            guard let roundTrip, let probeTimeout else { return "responses come late" }
+            return "responses take \(roughly(roundTrip)), and probe-timeout is "
                 + roughly(probeTimeout)
         case .blackHole:
             let only =
@@ -63,12 +63,12 @@ package struct LinkStatistics: Sendable {
         case .tcpBlocked: return "UDP gets through, but new TCP connections fail"
         case .oneWay: return "packets arrive in one direction only"
         case .processEnded: return "connections are refused"
-        case .unresponsive: return "connections are accepted, but not answered"
+        case .unresponsive: return "connections are accepted, but get no response"
         case .otherKey: return "the keys differ"
         case .otherLabel: return "the labels differ"
         case .wrongAddress:
-            return "connections are closed or answered wrongly, as with another label"
-        case .notJoined: return "pings are answered, but the members do not know each other"
+            return "connections are closed or get a wrong response, as with another label"
+        case .notJoined: return "pings succeed, but the members do not know each other"
         case .unreachable, .nameClaimed, .selfImpaired, .reportedByOthers, .notReturned,
             .unexplained:
             return "nothing gets through"
@@ -77,11 +77,12 @@ package struct LinkStatistics: Sendable {
 
     private var loss: String {
         if areProbes {
-            return "\(pings.lost) of the last \(pings.sent) pings got no answer; packets are lost, "
+            return
+                "\(pings.lost) of the last \(pings.sent) pings got no response; packets are lost, "
                 + "or a block has just begun"
         }
         if pings.lost * 50 > pings.sent {
-            return "\(Self.share(of: pings)) of the pings get no answer"
+            return "\(Self.share(of: pings)) of the pings get no response"
         }
         guard segments.lost > 0 else { return "some TCP connections fail" }
         return "\(Self.share(of: segments)) of the TCP segments are lost"
@@ -114,7 +115,7 @@ extension ConnectionResult {
         case .noRoute: "without a route"
         case .timedOut: "not connected"
         case .unanswered: "not answered"
-        case .stranger: "closed or answered by a stranger"
+        case .stranger: "closed or answered by an unauthenticated peer"
         case .otherKey: "answered with another key"
         }
     }

@@ -173,7 +173,7 @@ package enum HistoryType: String, CaseIterable, Sendable {
     fileprivate func summary(of name: String, at address: String, reason: String = "") -> String {
         switch self {
         case .memberJoin: "\(name) has joined from \(address)."
-        case .memberSuspect: "\(name) does not answer\(reason)."
+        case .memberSuspect: "\(name) does not respond\(reason)."
         case .memberAlive: "\(name) is alive again: it refuted the suspicion."
         case .memberDead: "\(name) is dead\(reason)."
         case .memberLeave: "\(name) has left the cluster."

@@ -90,7 +90,7 @@ extension ClusterKeysBody.Member {
         case .failed(let sentence): (status, reason) = (ClusterKeysBody.Status.failed, sentence)
         case .silent:
             status = ClusterKeysBody.Status.silent
-            reason = "It did not answer in time."
+            reason = "It did not respond in time."
         case .unable(let sentence): (status, reason) = (ClusterKeysBody.Status.unable, sentence)
         }
     }
@@ -102,7 +102,7 @@ extension KeyAnswers {
     /// Takes a member's answer to a query about keys.
     mutating func add(_ payload: [UInt8], of member: String, isList: Bool) {
         guard let response = KeyResponse(payload: payload) else {
-            members[member] = .failed("Its answer cannot be read.")
+            members[member] = .failed("Its response cannot be read.")
             return
         }
         guard response.succeeded else {

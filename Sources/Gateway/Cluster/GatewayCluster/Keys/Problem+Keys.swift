@@ -25,7 +25,7 @@ extension Problem {
             let isOne = concerned.count == 1
             let reason =
                 if case .use = change {
-                    isOne ? "lacks the key" : "lack the key"
+                    isOne ? "does not have the key" : "do not have the key"
                 } else {
                     isOne ? "encrypts with it" : "encrypt with it"
                 }

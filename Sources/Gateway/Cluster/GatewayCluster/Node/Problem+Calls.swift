@@ -33,7 +33,8 @@ extension Problem {
             let detail = "The body is larger than the member accepts."
             return Problem(.contentTooLarge, .payloadTooLarge, detail)
         case .timedOut:
-            let detail = "\"\(member)\" did not answer in time; the call may have been carried out."
+            let detail =
+                "\"\(member)\" did not respond in time; the call may have been carried out."
             return Problem(.gatewayTimeout, .deadline, detail)
         case .lost, .notWanted:
             let detail = "\"\(member)\" has lost the call, which may have been carried out."
@@ -79,7 +80,7 @@ extension Problem {
     package static let doctorIsBusy = Problem(
         .tooManyRequests,
         .overloaded,
-        "Another examination of the members is in progress; try again when it has ended.",
+        "Another examination of the members is in progress; try again when it has finished.",
         retry: .afterOneSecond
     )
 
@@ -169,7 +170,7 @@ extension Problem {
     package static let proxyLoop = Problem(
         HTTPStatus(508),
         .loopDetected,
-        "The request has passed this node before; an application sends it in a circle."
+        "The request has passed this node before; an application sends it in a loop."
     )
 
     /// The request came to the API, and the applications have an address of their own.

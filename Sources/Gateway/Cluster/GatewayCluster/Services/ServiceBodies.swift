@@ -11,7 +11,7 @@ extension InstanceBody {
         let reason: String? =
             switch instance.member.state {
             case .alive: instance.offer.state.reason
-            case .suspect: "The member does not answer."
+            case .suspect: "The member does not respond."
             case .dead: "The member is dead."
             case .left: "The member has left."
             }
@@ -29,11 +29,11 @@ extension InstanceBody {
         publish = instance.offer.hostnames.isEmpty ? nil : instance.offer.hostnames
         note = instance.offer.isRedirected ? "The check passes only by a redirect." : nil
         switch instance.offer.nameTrouble {
-        case .unconfirmed: note = "The host name does not resolve; its last address serves."
-        case .excess: note = "The host name has more addresses than are used."
+        case .unconfirmed: note = "The hostname does not resolve; its last address serves."
+        case .excess: note = "The hostname has more addresses than are used."
         case nil: break
         }
-        if instance.offer.isOutdated { note = "The new address fails; the former one serves." }
+        if instance.offer.isOutdated { note = "The new address fails; the previous one serves." }
         if instance.offer.scheme == .https, instance.offer.state == .failing(.refused) {
             note = Self.distrust
         }

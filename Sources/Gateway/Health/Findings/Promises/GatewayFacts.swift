@@ -80,7 +80,7 @@ package struct GatewayFacts: Sendable {
         let unable: [String] = reports.filter { $1 == .unable }.keys.sorted()
         guard !unable.isEmpty else { return [] }
         return [
-            "Whether \(unable.inWords) can serve visitors with a trusted certificate: that takes "
+            "Whether \(unable.inWords) can serve clients with a trusted certificate: that takes "
                 + "lanes."
         ]
     }
@@ -162,8 +162,8 @@ package struct GatewayFacts: Sendable {
         let asked: [String] = gateways.filter { reports[$0] != nil }
         if let failed = gateways.first(where: failing.contains) {
             return asked.allSatisfy(failing.contains)
-                ? (.fails, "No gateway serves \(host): \(failed) does not answer.")
-                : (.fails, "\(failed), a gateway of \(host), does not answer.")
+                ? (.fails, "No gateway serves \(host): \(failed) does not respond.")
+                : (.fails, "\(failed), a gateway of \(host), does not respond.")
         }
         guard !asked.isEmpty else { return (.fails, "No gateway serves \(host).") }
         let faults: [(gateway: String, fault: Fault)] = asked.compactMap { gateway in
@@ -186,7 +186,7 @@ package struct GatewayFacts: Sendable {
 extension GatewayFacts.Fault {
     fileprivate func sentence(_ host: String, _ gateway: String) -> String {
         switch self {
-        case .notReady: "\(gateway) is not ready for visitors."
+        case .notReady: "\(gateway) is not ready for clients."
         case .noCertificate: "\(gateway) has no certificate for \(host) yet."
         case .expired: "The certificate of \(host) at \(gateway) has expired."
         case .notYetValid: "The certificate of \(host) is not yet valid by the clock of \(gateway)."

@@ -25,7 +25,7 @@ extension MemberIndex {
         let failing: [String] = notable.filter(\.isFailing).map(\.name)
         guard failing.isEmpty else {
             let verb: String = failing.count == 1 ? "does" : "do"
-            return PromiseCheck(.members, nil, .fails, "\(failing.inWords) \(verb) not answer.")
+            return PromiseCheck(.members, nil, .fails, "\(failing.inWords) \(verb) not respond.")
         }
         let alive: String = counted(aliveCount, "member is", "members are")
         return PromiseCheck(.members, nil, .holds, "\(alive) alive, and none has failed.")

@@ -248,7 +248,7 @@ struct RedundancyRules {
                 let removal: String? = wanted.first?.program().removal(of: first)
                 let seen: String =
                     "\(sentence) It may miss a member that has left: \(untagged.inWords). Start "
-                    + "that again. If all are gone for good, remove each; for example, "
+                    + "that again. If all are gone permanently, remove each; for example, "
                     + "\(removal.map { "remove \(first) with \($0)" } ?? forgetting(first))."
                 promises.append(PromiseCheck(.redundancy, nil, .unknown, seen))
             } else {

@@ -139,12 +139,12 @@ struct DoctorReport: Sendable {
         let mute = Set(silent.keys).subtracting(explained).sorted()
         let untried = conclusion.untried.filter { !mute.contains($0) && !explained.contains($0) }
         var sentences: [String] = []
-        if !mute.isEmpty { sentences.append("\(mute.inWords) did not answer the doctor.") }
+        if !mute.isEmpty { sentences.append("\(mute.inWords) did not respond to the doctor.") }
         if !untried.isEmpty { sentences.append("No link to \(untried.inWords) could be tested.") }
         if !conclusion.doubts.isEmpty {
             let links = conclusion.doubts.map { "from \($0.from) to \($0.to)" }
             sentences.append(
-                "Answers were late or missing \(links.inWords); ask again, with more time."
+                "Responses were late or missing \(links.inWords); ask again, with more time."
             )
         }
         return sentences

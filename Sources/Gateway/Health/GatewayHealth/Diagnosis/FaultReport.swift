@@ -101,10 +101,10 @@ struct FaultReport: Sendable {
             .isolated,
             of: name,
             isSilent
-                ? "\(others) do not answer \(name) any more, and no member does; its own network "
+                ? "\(others) no longer respond to \(name), and no member does; its own network "
                     + "is probably cut."
-                : "\(others) refuse connections from \(name), and no member answers; a firewall "
-                    + "rejects them, or all their programs have ended.",
+                : "\(others) refuse connections from \(name), and no member responds; a firewall "
+                    + "rejects them, or all their processes have exited.",
             advice: "Check the network and the firewall of \(name)"
                 + (isSilent ? "." : ", and whether the other members run."),
             evidence: evidence
@@ -139,7 +139,7 @@ struct FaultReport: Sendable {
             severity: severity(of: fault.links.map(\.to)).rawValue,
             members: names,
             summary: isOff
-                ? "\(names.inWords) stopped answering together; the network to them is cut, or "
+                ? "\(names.inWords) stopped responding together; the network to them is cut, or "
                     + "their machines are off."
                 : "Between \(names.inWords) on one side and the other members, "
                     + "\(words(for: fault)).",

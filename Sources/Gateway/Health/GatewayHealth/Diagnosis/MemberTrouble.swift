@@ -33,7 +33,7 @@ struct MemberTrouble: Equatable, Sendable {
             case .alive where [.processEnded, .unresponsive, .unreachable].contains(cause):
                 "\(name) has a problem"
             case .alive: "\(name) is alive, but has a problem"
-            case .suspect: "\(name) does not answer, and will soon be declared dead"
+            case .suspect: "\(name) does not respond, and will soon be declared dead"
             case .dead: "\(name) is dead"
             case .left: "\(name) has left"
             }

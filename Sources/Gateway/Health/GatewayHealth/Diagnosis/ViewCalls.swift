@@ -19,7 +19,7 @@ package struct ViewCalls: Sendable {
         case silent(String)
     }
 
-    static let unreadable: String = "Its answer cannot be read."
+    static let unreadable: String = "Its response cannot be read."
 
     let access: NodeAccess
     let selfCheck: SelfCheck
@@ -94,11 +94,11 @@ package struct ViewCalls: Sendable {
     static func answer(to error: CallError) -> PeerView {
         switch error {
         case .busy: .silent("It has too many calls at the moment.")
-        case .failed, .requestTooLarge: .silent("It failed to answer.")
-        case .tooLarge: .silent("Its answer is too large.")
+        case .failed, .requestTooLarge: .silent("It failed to respond.")
+        case .tooLarge: .silent("Its response is too large.")
         case .unknownMethod, .notCapable, .unknownMember, .memberNotAlive: .notAsked
         case .unreachable: .silent("It could not be reached.")
-        default: .silent("It did not answer in time.")
+        default: .silent("It did not respond in time.")
         }
     }
 }

@@ -55,7 +55,7 @@ struct ObserverDiagnosis: Sendable {
             facts.measured = round.report.findings
         } else if let round {
             // What members have said before may be long out of date.
-            let reason: String = round.report.answered == 0 ? "No member answers, so the" : "The"
+            let reason: String = round.report.answered == 0 ? "No member responds, so the" : "The"
             facts.members = .unknown("\(reason) state of the cluster is not known.")
         } else {
             facts.members = .unknown("The first poll of the cluster has not ended yet.")

@@ -264,7 +264,7 @@ struct SendRequest {
         guard choice.byteCount <= KeyFollower.choiceBytes else {
             throw .invalidRequest(
                 field: "follow",
-                reason: "With follow, the key, the service and the tags may have "
+                reason: "With follow, the key, the service and the tags are limited to "
                     + "\(KeyFollower.choiceBytes) bytes together; use a shorter key."
             )
         }

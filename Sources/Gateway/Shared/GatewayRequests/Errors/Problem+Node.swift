@@ -98,7 +98,8 @@ extension Problem {
         Problem(
             .serviceUnavailable,
             .membersNotKnown,
-            "The node is alone, and no member has answered at \(addresses.joined(separator: ", ")) "
+            "The node is alone, and no member has responded at "
+                + "\(addresses.joined(separator: ", ")) "
                 + "of its join list; nothing was done.",
             retry: .afterOneSecond
         )
@@ -211,7 +212,7 @@ extension Problem {
     package static let backupUnderWay = Problem(
         .tooManyRequests,
         .overloaded,
-        "Another backup is in progress; try again when it has ended.",
+        "Another backup is in progress; try again when it has finished.",
         retry: .afterOneSecond
     )
 

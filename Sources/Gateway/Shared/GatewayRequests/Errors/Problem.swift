@@ -182,7 +182,7 @@ extension Problem {
     static func misdirected(host: String) -> Problem {
         let name: String = HostPort(authority: host).host
         let detail =
-            "This node does not accept the host name \(host); start it with --http-host \(name)."
+            "This node does not accept the hostname \(host); start it with --http-host \(name)."
         return Problem(.misdirectedRequest, .misdirectedRequest, detail)
     }
 
@@ -239,10 +239,10 @@ extension Problem {
         let rest: String =
             switch user {
             case .id(let id):
-                "which the user \(id) lacks. Run it as root, or grant it in the node's "
+                "which the user \(id) does not have. Run it as root, or grant it in the node's "
                     + "settings and reload: http-user: {\(id): [\(list)]}"
             case .relayed:
-                "which a request that a node has proxied lacks. To grant it, set "
+                "which a request that a node has proxied does not have. To grant it, set "
                     + "--http-token-file and send a token."
             case .unknown:
                 "and the kernel cannot tell which user has connected. Keep the connection open "
@@ -283,7 +283,7 @@ extension Problem {
     package static func notPermitted(_ permission: Permission, isTokenAtFault: Bool) -> Problem {
         let detail =
             isTokenAtFault
-            ? "This request needs the permission \(permission), which this token lacks."
+            ? "This request needs the permission \(permission), which this token does not have."
             : "This request needs the permission \(permission), which --http-allow of this node "
                 + "does not include."
         guard isTokenAtFault else { return Problem(.forbidden, .notPermitted, detail) }

@@ -150,7 +150,7 @@ package struct OrderAttempt: Sendable {
         let needed = due.flatMap { $0.renewal(within: nil) <= now ? $0.until : nil } ?? now
         guard issued.until <= max(needed, now) else { return }
         let words =
-            "the CA's own certificate has ended or ends soon; once the CA has a new one, run "
+            "the CA's own certificate has expired or expires soon; once the CA has a new one, run "
             + "pingctl certificates renew"
         throw OrderFailure(.malformed, words, remedy: .person)
     }

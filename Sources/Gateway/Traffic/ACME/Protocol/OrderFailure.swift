@@ -65,7 +65,7 @@ package struct OrderFailure: Error, Codable, Equatable, Sendable {
         let details = (parts.map { $0["detail"].text } + [link]).compactMap(\.self)
             .joined(separator: "; ")
         let fallback =
-            status.map { "the CA answers \($0)" } ?? "the CA does not say why"
+            status.map { "the CA returns \($0)" } ?? "the CA does not say why"
         self.init(
             Self.cause(ofType: type, status: status) ?? cause,
             (type.map { "\($0): " } ?? "") + (details.isEmpty ? fallback : details),

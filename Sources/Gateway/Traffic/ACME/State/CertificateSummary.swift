@@ -100,7 +100,7 @@ package enum HostFailure: Sendable {
 
     package var reason: String {
         switch self {
-        case .wildcard: "a wildcard needs the challenge DNS-01, which pingd does not answer"
+        case .wildcard: "a wildcard needs the challenge DNS-01, which pingd does not support"
         case .address: "pingd orders no certificate for an IP address"
         case .privateName: "a public CA gives no certificate for a private name"
         }

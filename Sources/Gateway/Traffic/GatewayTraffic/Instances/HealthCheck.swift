@@ -22,8 +22,9 @@ enum CheckResult: Equatable, Sendable {
             switch verdict {
             case .passed: .passed(byRedirect: false)
             case .full(let words): .failed(.busy, "The server is full: \(words)".asSentence)
-            case .refusing(""): .turnedAway("The server closes each connection at once.")
-            case .refusing(let words): .turnedAway("The server refuses: \(words)".asSentence)
+            case .refusing(""): .turnedAway("The server closes each connection immediately.")
+            case .refusing(let words):
+                .turnedAway("The server rejects the connection: \(words)".asSentence)
             }
     }
 
@@ -249,7 +250,7 @@ final class HealthCheck: InstanceCheck {
             switch $0 {
             case .connected: thread.after(Self.holdTime) { finish(.passed(byRedirect: false)) }
             case .received: break
-            case .closed: finish(.failed(.refused, "The port closes each connection at once."))
+            case .closed: finish(.failed(.refused, "The port closes each connection immediately."))
             case .failed(let error): finish(CheckResult(error))
             }
         }

@@ -36,7 +36,7 @@ final class LoginQuestion: Client {
         /// The server has failed, hangs, or has sent nonsense; with a sentence for the access log.
         case unknown(String)
 
-        static let overdue = unknown("The login server has not answered in time.")
+        static let overdue = unknown("The login server has not responded in time.")
         fileprivate static let tooLarge = unknown("The login server has sent more than 1 MiB.")
         fileprivate static let failed = unknown(
             "The request to the login server has failed; pingctl status says why."
@@ -109,7 +109,7 @@ final class LoginQuestion: Client {
         return switch head.status.code {
         case 200..<300: .admitted(head.fields)
         case 300..<500: .refused(Response(head.status, fields: head.fields, body: body))
-        default: .unknown("The login server has answered \(head.status.code).")
+        default: .unknown("The login server has returned \(head.status.code).")
         }
     }
 

@@ -133,7 +133,7 @@ struct SiteGate: Sendable {
         case .server(.refused(let response)):
             let isNotFound: Bool = response.status == .notFound
             route.watch.noteLogin(isNotFound: isNotFound, by: route.policy)
-            let reason: String? = isNotFound ? "The login server has answered 404." : nil
+            let reason: String? = isNotFound ? "The login server has returned 404." : nil
             return turnAway(arrival, response, error: "unauthorized", because: reason, since: start)
         case .server(.unknown(let reason)):
             let response: Response = view.unavailable(for: arrival.request)

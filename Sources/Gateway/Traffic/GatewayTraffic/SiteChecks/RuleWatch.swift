@@ -74,8 +74,8 @@ final class RuleWatch: Sendable {
                 unlessIntended: place,
                 .auth,
                 in: settings,
-                "visitors of \(place.text) are not served: the login server "
-                    + "\(server?.text.part(before: "?") ?? "") answers each question with 404",
+                "clients of \(place.text) are not served: the login server "
+                    + "\(server?.text.part(before: "?") ?? "") returns 404 for every request",
                 remedy: "correct the path in auth, or set auth-host"
             )
         }

@@ -45,7 +45,7 @@ package struct SiteRuleCheck {
                 unlessIntended: place,
                 key,
                 in: settings,
-                "the key \(key.rawValue) of \(place.text) guards nothing yet",
+                "the key \(key.rawValue) of \(place.text) protects nothing yet",
                 remedy: "correct the host, unless a service is going to announce it"
             )
         }
@@ -129,7 +129,7 @@ package struct SiteRuleCheck {
                 unlessIntended: place,
                 idle,
                 in: settings,
-                "the key \(idle.rawValue) of \(place.text) guards nothing that is published",
+                "the key \(idle.rawValue) of \(place.text) protects nothing that is published",
                 remedy: "use a host and a path of --publish"
             )
         }
@@ -152,7 +152,7 @@ package struct SiteRuleCheck {
                 missing,
                 in: settings,
                 "\(host + folder)/ leads around the key \(missing.rawValue) of \(place.text)",
-                remedy: "guard \"\(host + folder)\" instead"
+                remedy: "protect \"\(host + folder)\" instead"
             )
             fault?.way = SitePlace(host + place.prefix).map {
                 OpenWay(place: $0, isOpenItself: false)
@@ -218,7 +218,7 @@ package struct SiteRuleCheck {
             unlessIntended: place,
             .redirect,
             in: settings,
-            "\(place.text) is redirected in a circle (\(circle.joined(separator: " to ")))",
+            "\(place.text) is redirected in a loop (\(circle.joined(separator: " to ")))",
             remedy: "use another target, or give the target redirect: off"
         )
     }
