@@ -29,10 +29,11 @@ struct ReleasedJournal {
         try files.copyItem(at: Released.folder.appending(path: "\(name)/data"), to: draft)
         let now = Int(Date().timeIntervalSince1970 * 1_000)
         let format = Int(name.drop { !$0.isNumber }.prefix(while: \.isNumber)) ?? 0
+        // A journal saves its clock once a second, so its last entries can be that far ahead of it.
         try Self.change(
             draft.appending(path: "journal.sqlite").path(),
             """
-            UPDATE state SET wall = \(now);
+            UPDATE state SET wall = \(now - 1_000);
             UPDATE member SET address = CAST('\(member)' AS BLOB);
             DELETE FROM number WHERE CAST(name AS TEXT) LIKE 'boot %';
             \(format < 3 ? "" : "UPDATE former_member SET since = \(now);")
