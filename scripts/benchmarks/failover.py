@@ -6,6 +6,10 @@
 KIND is haproxy, or else PROGRAM is a pingd. Run it as root of a new network namespace: the first
 instance gets a further namespace, whose link can be cut. haproxy has no node beside an application,
 so there the application alone stands for the machine.
+
+Four clients send GETs and four send POSTs, each 10 ms after its last response, to four instances
+that respond in 5 ms. One instance fails, or each is drained and restarted in turn. haproxy checks
+each second, picks the less busy of two, and retries the same requests as pingd.
 """
 import collections
 import functools

@@ -2,6 +2,8 @@
 #
 # Measures single calls and events beside NATS and Redis, and pingctl beside curl; sourced by
 # scripts/bench, after batches.bash.
+#
+# A call takes three HTTP requests in pingd: the caller's, and the worker's poll and reply.
 # shellcheck disable=SC2154 # scripts/bench and its other parts set the variables.
 
 # run_two KIND: two nodes with default settings, two NATS servers, or Redis with a replica.
