@@ -49,7 +49,7 @@ import Testing
         "a DNS query for the member": "NXDOMAIN",
     ]
 
-    /// The outcomes that `client` may have. If the member returns, every client is served.
+    /// The outcomes that `client` may have; if the member returns, every client is served.
     private static func allowedOutcomes(of client: String, after absence: Absence) -> [String?] {
         if absence == .forGood { return [outcomesWithoutMember[client]] }
         if client == "a DNS query for the member" { return ["resolves"] }
