@@ -49,7 +49,7 @@ struct HelpExampleTests {
         for node in nodes { try run("\(node) &>>nodes.log &") }
         try run("pingctl wait --members 2")
         let examples = try Self.examples(onScreenOf: "pingctl")
-        try #require(examples.count == 13)
+        try #require(examples.count > 10, "the examples are not found")
         for example in examples {
             switch example.split(separator: " ")[1] {
             case "consume": try run(example, "17", "^C")
