@@ -79,7 +79,7 @@ final class ConfigurationCheck: Sendable {
     {
         let given: [String] = configuration.files.paths
         guard let unit, !given.isEmpty else { return 0 }
-        let own = Set<String>(unit.files.compactMap(InputFile.resolved))
+        let own: Set<String> = unit.files
         let drafts: [String] = given.filter { InputFile.resolved($0).map(own.contains) != true }
         let read: [String] = files.withLock(\.read).filter { !drafts.contains($0) }
         let skipped: String? = own.subtracting(given.compactMap(InputFile.resolved)).min()

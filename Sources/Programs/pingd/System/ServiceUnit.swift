@@ -41,18 +41,18 @@ struct ServiceUnit: Sendable {
         return if case .exited(0, let shown) = outcome { ServiceUnit(shown: shown) } else { nil }
     }
 
-    /// The files of settings with which the unit starts pingd.
-    var files: [String] {
+    /// The real paths of the files of settings with which the unit starts pingd.
+    var files: Set<String> {
         let all: [String] = words("ExecStart").flatMap { $0.parts(separatedBy: "=", atMost: 2) }
         let given: [String] = zip(all, all.dropFirst()).filter { $0.0 == "--config" }.map(\.1)
-        return (try? ConfigurationFiles.files(in: given)) ?? given
+        let found: [String] = (try? ConfigurationFiles.files(in: given)) ?? given
+        return Set(found.compactMap(InputFile.resolved))
     }
 
     /// The default of `data-dir` that systemd would give, if a file of these paths is the unit's.
     func variables(for paths: [String]) -> [String: String] {
-        let own = Set<String>(files.compactMap(InputFile.resolved))
         let given: [String] = (try? ConfigurationFiles.files(in: paths)) ?? []
-        guard !own.isDisjoint(with: given.compactMap(InputFile.resolved)),
+        guard !files.isDisjoint(with: given.compactMap(InputFile.resolved)),
             let folder = words("StateDirectory").first
         else { return [:] }
         return [GivenSettings.stateVariable: "/var/lib/" + folder]
