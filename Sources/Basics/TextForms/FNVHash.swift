@@ -23,4 +23,12 @@ package struct FNVHash: Sendable {
         add(text.utf8)
         add(CollectionOfOne(0))
     }
+
+    /// The low 32 bits of the hash in base 36, which is short enough for a tag or an id.
+    @inlinable
+    package static func digest(of bytes: some Sequence<UInt8>) -> String {
+        var hash = FNVHash()
+        hash.add(bytes)
+        return String(UInt32(truncatingIfNeeded: hash.value), radix: 36)
+    }
 }

@@ -17,6 +17,10 @@ import TextForms
         #expect(hash.value == value)
     }
 
+    @Test func `a digest has the low half of the value`() {
+        #expect(UInt32(FNVHash.digest(of: "foobar".utf8), radix: 36) == 0xF739_67E8)
+    }
+
     @Test func `a terminated text ends with a zero byte`() {
         var (terminated, plain) = (FNVHash(), FNVHash())
         terminated.add(terminated: "ab")

@@ -20,9 +20,7 @@ struct SubscriptionRoute: Sendable {
 
     init(feed: Feed, node name: String) {
         self.feed = feed
-        var hash = FNVHash()
-        hash.add(Array(name.utf8))
-        idPrefix = String(UInt32(truncatingIfNeeded: hash.value), radix: 36) + "-"
+        idPrefix = FNVHash.digest(of: name.utf8) + "-"
     }
 
     func add(to router: inout Router) {

@@ -34,7 +34,7 @@ package enum SiteAnswer: Equatable, Sendable {
         switch self {
         case .redirect(let target): target
         case .status(let code): "\(code)"
-        case .page(let page): page.mediaType + SiteList.digest(of: page.body)
+        case .page(let page): page.mediaType + FNVHash.digest(of: page.body)
         }
     }
 

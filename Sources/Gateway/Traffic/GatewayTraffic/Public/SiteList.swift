@@ -82,13 +82,7 @@ struct SiteList: Sendable {
             .union(settings.certificates.all.flatMap(\.hosts))
             certified = names.filter { $0.hasPrefix("*") || routes(of: $0) != nil }
         }
-        if !isEmpty { tag = Self.digest(of: Array(text.utf8)) }
-    }
-
-    static func digest(of text: [UInt8]) -> String {
-        var hash = FNVHash()
-        hash.add(text)
-        return String(UInt32(truncatingIfNeeded: hash.value), radix: 36)
+        if !isEmpty { tag = FNVHash.digest(of: text.utf8) }
     }
 
     /// Ignores the lines and words that a later release adds.
@@ -119,7 +113,7 @@ struct SiteList: Sendable {
             }
         }
         certified = names
-        tag = Self.digest(of: text)
+        tag = FNVHash.digest(of: text)
         findHosts()
     }
 

@@ -243,9 +243,7 @@ final class SitePolicy: Sendable {
     /// For each key that is not at its default, a digest by which gateways compare it.
     var digests: [String: String] {
         SiteRuleKey.allCases.reduce(into: [:]) { digests, key in
-            digests[key.rawValue] = comparedText(of: key).map {
-                SiteList.digest(of: Array($0.utf8))
-            }
+            digests[key.rawValue] = comparedText(of: key).map { FNVHash.digest(of: $0.utf8) }
         }
     }
 
