@@ -29,7 +29,7 @@ final class EventReceiver: Sendable {
     let journal: JournalStore?
     private let positions: Mutex<[String: EventMarks.Position]>
     /// The members whose latest run has marked the end of its events.
-    let endedRuns = Mutex<Set<String>>([])
+    private let endedRuns = Mutex<Set<String>>([])
     private let closed = Atomic<Bool>(false)
     /// The mark of Serf's events in this run, and when it has last risen.
     private let serf = Mutex<(end: UInt64, time: ContinuousClock.Instant?)>((0, nil))
@@ -64,6 +64,12 @@ final class EventReceiver: Sendable {
             isClosed ? nil : try publish()
         }
     }
+
+    /// Whether the latest run of a member has marked the end of its events.
+    func hasEnded(_ sender: String) -> Bool { endedRuns.withLock { $0.contains(sender) } }
+
+    /// Forgets that mark, for a member that has returned or was removed.
+    func forgetEnd(of sender: String) { endedRuns.withLock { _ = $0.remove(sender) } }
 
     /// Whether events of a member have come, but not the mark with which their run ends.
     func isOpen(_ sender: String) -> Bool {

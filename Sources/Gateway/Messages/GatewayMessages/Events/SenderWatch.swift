@@ -66,7 +66,7 @@ final class SenderWatch: Sendable {
     private func mayLose(of name: String, _ old: MemberSnapshot, _ new: MemberSnapshot) -> Bool {
         let (before, after): (Life?, Life?) = (life(name, in: old), life(name, in: new))
         if after == nil || after == .present && before != .present {
-            feed.userEvents.endedRuns.withLock { _ = $0.remove(name) }
+            feed.userEvents.forgetEnd(of: name)
         }
         return Self.mayLoseEvents(from: before, to: after, isOpen: feed.userEvents.isOpen(name))
     }
@@ -79,7 +79,7 @@ final class SenderWatch: Sendable {
         }
         if member.isPresent { return .present }
         if member.hasFailed { return .failed }
-        let hasEnded: Bool = feed.userEvents.endedRuns.withLock { $0.contains(name) }
+        let hasEnded: Bool = feed.userEvents.hasEnded(name)
         return .stopped(isAccounted: hasEnded || !speaksSerf && member.parsedTags.jobs != nil)
     }
 }
