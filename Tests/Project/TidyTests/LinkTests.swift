@@ -17,11 +17,6 @@ import Testing
     /// DocC has links of its own, which `scripts/docs` checks.
     private static let pages = SourceTree.pages.filter { !$0.path.contains(".docc/") }
 
-    /// `Tests/Released` does not change, so it links to pages where they were at the release.
-    private static let movedSinceRelease = [
-        "docs/lane-protocol.md": "docs/internals/lane-protocol.md"
-    ]
-
     @Test func `every link leads to a file, and to a heading of it`() {
         var seen = 0
         var anchors: [String: Set<String>] = [:]
@@ -84,10 +79,7 @@ import Testing
                     isOutside
                     ? "" : parts[0].isEmpty ? page.path : resolved(parts[0], in: Array(folder))
                 let anchor = parts.count > 1 ? String(parts[1]) : nil
-                let moved = page.path.hasPrefix("Tests/Released/") ? movedSinceRelease[path] : nil
-                links.append(
-                    Link(from: page.path, line: index + 1, path: moved ?? path, anchor: anchor)
-                )
+                links.append(Link(from: page.path, line: index + 1, path: path, anchor: anchor))
             }
         }
         return links
