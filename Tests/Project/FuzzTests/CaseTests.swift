@@ -42,6 +42,7 @@ import Testing
         Target(name: "record", check: ServiceRecordProperties.check),
         Target(name: "acme", check: OrderProperties.check),
         Target(name: "jobs", check: JobProperties.check),
+        Target(name: "claims", check: HostnameClaimProperties.check),
         Target(name: "services", check: ServiceTagProperties.check),
     ]
 

@@ -364,6 +364,11 @@ def services():
     yield b"api:hfit3n1x0a;db:tref3n1x4k:5432;web:s5033n1x4k:443:fd00::1"
 
 
+def claims():
+    """Which service has a hostname, as gateways tell each other."""
+    yield b"claim blog.example.com blog 0 1799413662000\nretired a.example.com shop 4294967295 0\n"
+
+
 def records():
     """A member's record of instances, a request for it, and a tag that names it."""
     yield b"k3x9a200007\napi:hfit3n1x0ar:3000:fd00::1 blue 19 v2,canary\ndb:tslo3n1x4kb  100 "
@@ -423,7 +428,7 @@ TARGETS = {
     "trial-request": trial_requests, "link-trial": link_trials,
     "snappy": snappy, "answer": answers, "state": states, "services": services,
     "record": records, "jobs": jobs, "proxy-header": proxy_headers, "acme": orders,
-    "block": blocks, "folder": folder_paths,
+    "block": blocks, "folder": folder_paths, "claims": claims,
     "sqs": sqs_requests,
 }
 
