@@ -2,7 +2,7 @@
 openapi: 3.1.0
 info:
   title: pingd
-  version: 0.10.0-dev
+  version: 0.10.0
   summary: >-
     The HTTP API of pingd, which turns a few Linux hosts into a cluster with no central server.
   description: |

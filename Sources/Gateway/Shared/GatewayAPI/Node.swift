@@ -196,5 +196,5 @@ package struct MetaBody: Decodable, Equatable, Sendable {
 
 /// The version that `pingd` and `pingctl` of one build say of themselves.
 package enum ProgramVersion {
-    package static let text = "0.10.0-dev"
+    package static let text = "0.10.0"
 }
