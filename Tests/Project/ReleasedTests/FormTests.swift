@@ -6,6 +6,7 @@ import MemberTraits
 import Messaging
 import OutboxProtocol
 import ServiceRouting
+import Terminal
 import TestSupport
 import Testing
 
@@ -13,6 +14,7 @@ import Testing
 @testable import GatewayCluster
 @testable import GatewayHealth
 @testable import GatewayMessages
+@testable import GatewayTraffic
 @testable import HTTP1
 @testable import JobQueue
 
@@ -74,14 +76,14 @@ import Testing
     @Test func `the tags of holders and of stops are written and read as they were released`()
         throws
     {
-        let jobs = [JobTag.HolderState.holding, .draining, .stopped]
+        let jobs =
+            [JobTag.HolderState.holding, .draining, .stopped]
             .map { JobTag($0, run: 1_798_370_963_000, hasFourthForm: false) }
+            + [JobTag(.holding, run: 1_798_370_963_000)]
         let stops = ["api": ServiceLoss(at: 1_798_370_963), "db": ServiceLoss(at: 1)]
         let idle = try #require(ServiceLoss.tag(of: stops))
         let endings: [MemberEnding] = [.stop, .leave]
         #expect(jobs.map { JobTag($0.value) } == jobs)
-        let later = JobTag(.holding, run: 1_798_370_963_000)
-        #expect(later.value == "h-00MY5RMZW8" && JobTag(later.value) == later)
         #expect(
             MemberTags(["pingd.idle": idle]).lostServices == stops
         )
@@ -152,15 +154,17 @@ import Testing
         let checked = CheckedBatch(body: header.bytes + batch.bytes, isNext: true)
         #expect(CheckedBatch(checked.bytes) == checked)
         let full = PartlyHeld(held: 4, highest: 9)
+        let unread = PartlyHeld(held: 4, highest: 9, isUnread: true)
         #expect(OutboxBatch(batch.bytes)?.entries == entries)
         #expect(NextBatchHeader(header.bytes + batch.bytes) == header)
-        #expect(PartlyHeld(full.text)?.held == 4)
+        #expect(PartlyHeld(full.text)?.held == 4 && PartlyHeld(unread.text) == unread)
         try Released.expectKept(
             "methods/deliver-forms.txt",
             in: [
                 "with a topic: \(batch.bytes.escaped)", "next: \(header.bytes.escaped)",
                 "full: \(full.text)", "not the next: \(NextBatchHeader.refusal)",
                 "checked: \(checked.bytes.escaped)", "damaged: \(CheckedBatch.refusal)",
+                "unread: \(unread.text)",
             ]
         )
     }
@@ -194,18 +198,31 @@ import Testing
         let tag = try #require(ServiceSummary(of: record.offers, version: version))
         #expect(ServiceRecord(record.bytes)?.offers == record.offers)
         #expect(RecordRequest(request.bytes) == request)
+        var published = plain
+        published.hostnames = ["api.example.com", "example.com"]
+        let announcing = ServiceRecord([published], version: version)
+        #expect(ServiceRecord(announcing.bytes)?.offers == [published])
         try Released.expectKept(
             "methods/record-forms.txt",
             in: [
                 "call: \(request.bytes.escaped)", "record: \(record.bytes.escaped)",
                 "rejected: \(RecordReply.rejected.bytes.escaped)",
                 "tag: \(tag.value(within: 512, hasLanes: true))",
+                "with hostnames: \(announcing.bytes.escaped)",
             ]
         )
     }
 
+    @Test func `an invitation has the text that was released`() throws {
+        let invitation = Invitation(key: Array(0..<16), address: "[2001:db8::1]:7946")
+        #expect(try Invitation(invitation.text) == invitation)
+        try Released.expectKept("invitation.txt", in: [invitation.text])
+    }
+
     @Test func `methods and headers between nodes have the names that were released`() throws {
-        let headers = FieldToken.allCases.map { "\($0.name)" }.filter { $0.hasPrefix("Pingd-") }
+        let headers =
+            FieldToken.allCases.map { "\($0.name)" }.filter { $0.hasPrefix("Pingd-") }
+            + [FileCoding.wish, FileReply.fallbackMark]
         try Released.expectKept(
             "methods/names.txt",
             in: PeerMethod.allCases.map { "method: \($0.rawValue)" }

@@ -7,7 +7,7 @@ import Testing
 
 @testable import JobQueue
 
-/// The bytes of `pingd.queue` and `pingd.job-sync` in the form of 0.9.0.
+/// The bytes of `pingd.queue` and `pingd.job-sync` in the forms of 0.9.0 and 0.10.0.
 @Suite(.scoped) struct JobFormTests {
     private let token = LeaseToken(job: 7, lease: 2, member: "one")
     private let content = JobContent([65], attributes: ["trace": "a1"])
@@ -36,9 +36,19 @@ import Testing
         settings.isPaused = true
     }
 
-    private let form = JobForm.third
+    private func settings(in form: JobForm) -> QueueSettings {
+        var settings = settings
+        if form == .fourth { settings.deadLetterQueue = "failed" }
+        return settings
+    }
 
-    @Test func `requests have the bytes that were released`() throws {
+    private func record(_ name: String, in form: JobForm) -> String {
+        "methods/\(name)\(form == .fourth ? "-4" : "").txt"
+    }
+
+    @Test(arguments: [JobForm.third, .fourth])
+    func `requests have the bytes that were released`(form: JobForm) throws {
+        let settings = self.settings(in: form)
         var fallback = JobChoices()
         fallback.delay = JobOptions().delay
         fallback.ttl = JobOptions().ttl
@@ -52,6 +62,7 @@ import Testing
         purge.after = job.position
         var change = SettingsChange(settings, revision: 8)
         change.fields = [.lease, .ttl, .paused]
+        if form == .fourth { change.fields.insert(.deadLetterQueue) }
         let actions: [QueueRequest.Action] = [
             .add([added], minCopies: 2),
             .lease(limit: 3, duration: nil, wait: .seconds(1), worker: "w"),
@@ -65,10 +76,12 @@ import Testing
         ]
         let requests = actions.map { QueueRequest($0, in: "q", form: form) }
         #expect(requests.map { QueueRequest.read($0.bytes) } == requests)
-        try Released.expectKept("methods/queue-calls.txt", in: requests.map(\.bytes.escaped))
+        try Released.expectKept(record("queue-calls", in: form), in: requests.map(\.bytes.escaped))
     }
 
-    @Test func `replies have the bytes that were released`() throws {
+    @Test(arguments: [JobForm.third, .fourth])
+    func `replies have the bytes that were released`(form: JobForm) throws {
+        let settings = self.settings(in: form)
         var leased = JobRequests.Leased(
             token: token,
             attempt: 1,
@@ -101,9 +114,10 @@ import Testing
         replies.append(.counts([count], limitBytes: 10))
         count.move = JobMoves.Report(milliseconds: 300, members: 2)
         replies.append(.counts([count], limitBytes: 10))
+        if form == .fourth { replies.append(.purged(3, ids: [JobSeries(7, count: 3)], next: nil)) }
         let bytes = replies.map { $0.bytes(in: form) }
         #expect(bytes.map(QueueReply.read) == replies)
-        try Released.expectKept("methods/queue-replies.txt", in: bytes.map(\.escaped))
+        try Released.expectKept(record("queue-replies", in: form), in: bytes.map(\.escaped))
     }
 
     @Test(arguments: [[], [0x80, 0]] as [[UInt8]])
@@ -131,7 +145,10 @@ import Testing
         #expect(QueueReply.read(reply.bytes(in: .fourth)) == reply)
     }
 
-    @Test func `holders exchange jobs and settings in the bytes that were released`() throws {
+    @Test(arguments: [JobForm.third, .fourth])
+    func `holders exchange jobs and settings in the bytes that were released`(form: JobForm) throws
+    {
+        let settings = self.settings(in: form)
         var job = job
         job.count = 3
         let stored = StoredSettings(settings, revision: 8)
@@ -175,6 +192,6 @@ import Testing
         let keyed = JobIDs.keyed(2, key: Array(1...8), payloads: [9, 10, 11], for: "q")[1]
         lines += ["id: \(keyed.jobText)", "token: \(token.text)"]
         lines += ["check of keys: \(check.bytes.escaped)", "brief key: \(brief.jobText)"]
-        try Released.expectKept("methods/job-sync.txt", in: lines)
+        try Released.expectKept(record("job-sync", in: form), in: lines)
     }
 }

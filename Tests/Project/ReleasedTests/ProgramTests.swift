@@ -135,10 +135,16 @@ import Testing
     /// A folder with the files that settings name, for their owner alone.
     private static func folder() throws -> URL {
         let folder = try Temporary.folder()
+        try FileManager.default
+            .createDirectory(
+                at: folder.appending(path: "conf.d"),
+                withIntermediateDirectories: true
+            )
         for (name, text) in [
             ("keyring", #"["AAECAwQFBgcICQoLDA0ODw=="]"#), ("tokens", "released-token read,send\n"),
             ("page.html", "<p>Back soon.\n"), ("secret", "0123456789abcdef\n"),
             ("users", "ann:$2y$04$Vs4Ti0XNnMv47vDoc/gKPu9elIJD/bQ8JD2N5csAbyeT4uYKeCkz.\n"),
+            ("conf.d/label.yaml", "label: blue\n"), ("more.yaml", "keep-dead: 3d\n"),
             ("eab", "key-id AAECAwQFBgcICQoLDA0ODwABAgMEBQYHCAkKCwwNDg8\n"),
         ] {
             let path = folder.appending(path: name).path()

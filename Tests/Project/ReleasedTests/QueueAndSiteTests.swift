@@ -118,14 +118,41 @@ import WireSecurity
         try Released.expectKept("methods/site-logins.txt", in: lines)
     }
 
-    /// The lines of both replies of `pingd.sites`, from a gateway with these arguments.
-    private func sites(_ arguments: [String]) async throws -> [String] {
+    @Test func `today's gateway describes limits, and reviews and retires hostnames as 0.10.0 did`()
+        async throws
+    {
+        let folder = try Temporary.folder()
+        let claims = """
+            claim blog.example.com blog 0 1799413662000
+            retired wiki.example.com wiki 2 1799413901000
+
+            """
+        try Temporary.write(secret: claims, to: folder.appending(path: "hostnames").path())
+        let rules = ["rate-limit=10/m POST", "deny=203.0.113.7"]
+        let lines = try await sites(
+            rules.flatMap { ["--site", "shop.example.com " + $0] } + [
+                "--publish", "shop.example.com=shop", "--public-domain", "example.com",
+                "--data-dir", folder.path(),
+            ],
+            bodies: ["", "review blog shop.example.com", "retire blog"]
+        )
+        // The words of an objection are no part of the format.
+        try Released.expectKept(
+            "methods/site-claims.txt",
+            in: lines.map { $0.replacing(#/^(objection \S+) .+/#) { "\($0.1) WORDS" } }
+        )
+    }
+
+    /// The lines of the replies of `pingd.sites`, from a gateway with these arguments.
+    private func sites(_ arguments: [String], bodies: [String] = ["", "check"]) async throws
+        -> [String]
+    {
         let listener = ["--public-listen", TestPort.address()]
         let node = try NodeProcess("one", Self.keyed + listener + arguments)
         try eventually("the node to be ready") { try node.ask("GET /readyz").status == 200 }
         let peer = try await MixedCluster.member(beside: node)
         var lines: [String] = []
-        for body in ["", "check"] {
+        for body in bodies {
             let reply =
                 try await peer
                 .call("pingd.sites", of: "one", body: Array(body.utf8), timeout: .seconds(60))

@@ -301,3 +301,20 @@ publish: {example.com: web, example.com/dav: dav}
 site:
   example.com/admin: {auth: login/verify, auth-host: login.example.com, intended: true}
   example.com/dav: {strip-prefix: true, request-header: {X-Script-Name: /dav}}
+---
+gossip-insecure: true
+http-user: {nobody: [read, send], 1002: deploy=shop, 1003: "event=chat.*"}
+service: {blog: "http://127.0.0.1:3000"}
+service-publish: {blog: [blog.example.com, www.example.com]}
+public-listen: 127.0.0.1:0
+public-domain: [example.com, example.org]
+publish: {example.com: web}
+site:
+  example.com: {rate-limit: 100/s, deny: [203.0.113.7, 198.51.100.0/24]}
+  example.com/login: {rate-limit: 5/15m POST PUT}
+  example.com/open: {rate-limit: off, deny: off}
+  example.com/packed: {header: {Content-Encoding: gzip}}
+  blog.example.com: {max-body: 1MB}
+---
+join: AAECAwQFBgcICQoLDA0ODw==@127.0.0.1:1
+http-user: nobody=read,send

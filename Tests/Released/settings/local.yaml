@@ -17,6 +17,7 @@ dns-domain: pingd
 dns:
 forward-insecure: false
 forward:
+gossip-insecure: false
 gossip-interval: 100ms
 gossip-nodes: 3
 gossip-to-the-dead-time: 15s
@@ -35,11 +36,12 @@ http-max-header-bytes: 16384
 http-max-pipelined: 128
 http-max-request-line: 8192
 http-origin:
-http-threads: 1
+http-threads:
 http-tls-cert:
 http-tls-client-ca:
 http-tls-key:
 http-token-file:
+http-user:
 http-write-timeout: 30s
 http: 127.0.0.1:8946
 inbox-bytes: 67108864
@@ -95,6 +97,7 @@ public-acme-webroot:
 public-acme:
 public-buffer: 4294967296
 public-cert:
+public-domain:
 public-idle-timeout: 75s
 public-listen:
 public-maintenance:
@@ -127,6 +130,7 @@ service-check:
 service-connections:
 service-domain:
 service-fallback:
+service-publish:
 service-register:
 service-sticky:
 service-tags:
