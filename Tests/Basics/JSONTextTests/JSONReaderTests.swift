@@ -79,7 +79,7 @@ import Testing
         #expect(throws: JSONError.tooDeep(limit: 32, at: 32)) { try check(nested(500_000)) }
     }
 
-    @Test func `a repeated key is found among a hundred thousand`() {
+    @Test(.whenAsked) func `a repeated key is found among a hundred thousand`() {
         let keys = (0..<100_000).map { "\"k\($0)\":0" }.joined(separator: ",")
         #expect(throws: Never.self) { try check("{\(keys)}") }
         #expect(throws: JSONError.self) { try check("{\(keys),\"k70000\":1}") }

@@ -126,7 +126,9 @@ import Testing
     }
 
     /// To search an object for each of 70,000 keys would take minutes.
-    @Test func `a patch of a megabyte is applied in time that its size allows`() async throws {
+    @Test(.whenAsked) func `a patch of a megabyte is applied in time that its size allows`()
+        async throws
+    {
         let keys = (0..<70_000).map { "\"\($0)\"" }
         func object(_ value: String) throws -> JSONTree {
             let text = "{" + keys.map { "\($0):\(value)" }.joined(separator: ",") + "}"

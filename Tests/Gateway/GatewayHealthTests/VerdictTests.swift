@@ -14,7 +14,7 @@ import Testing
 
 /// Draws what happens to five hosts over weeks, and holds each node's verdict against the truth.
 @Suite(.scoped) struct VerdictTests {
-    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 6, full: 40))
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 2, full: 40))
     func `at rest all nodes give the same verdict, and it is true`(seed: UInt64) async throws {
         let cluster = try await VerdictCluster(seed: seed)
         for _ in 0..<40 {

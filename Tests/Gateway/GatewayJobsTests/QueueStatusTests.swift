@@ -177,7 +177,7 @@ import Testing
         #expect(!lines.contains { $0.hasPrefix("pingd_job_queue_limit_bytes") })
     }
 
-    @Test func `a scrape counts the queues that it leaves out`() async throws {
+    @Test(.whenAsked) func `a scrape counts the queues that it leaves out`() async throws {
         let served = try await start(holders: 1).holders[0].served
         for number in 0...QueueMetrics.queueLimit {
             try #require(

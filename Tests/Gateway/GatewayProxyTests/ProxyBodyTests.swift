@@ -185,7 +185,7 @@ import Testing
     }
 
     /// An application that takes of a body no more than it wants, and that when it wants.
-    @Test(arguments: Proxied.Way.allCases)
+    @Test(.whenAsked, arguments: Proxied.Way.allCases)
     func `a body waits for a slow application, and comes whole`(way: Proxied.Way) async throws {
         try await Proxied.run(over: way) { proxied in
             let body = Pattern.bytes(3_000_000)
@@ -278,7 +278,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Proxied.Way.allCases)
+    @Test(.whenAsked, arguments: Proxied.Way.allCases)
     func `a thousand at a time are served`(way: Proxied.Way) async throws {
         try await Proxied.run(over: way) { proxied in
             let connections = try (0..<1_000).map { number in
@@ -292,7 +292,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Proxied.Way.allCases)
+    @Test(.whenAsked, arguments: Proxied.Way.allCases)
     func `what a client sends beyond all reason is no call of its own`(way: Proxied.Way)
         async throws
     {

@@ -53,7 +53,7 @@ import Wire
         }
     }
 
-    @Test(arguments: UInt64(1)...100)
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 10, full: 100))
     func `the quick way gives each path the route of the full reading`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         func text(of pieces: [String], atMost count: UInt64) -> String {

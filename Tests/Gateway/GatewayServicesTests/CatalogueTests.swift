@@ -46,7 +46,7 @@ extension Station {
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.whenAsked, arguments: [false, true])
     func `a thousand instances reach late joiners, and leave the tags their room`(serf: Bool)
         async throws
     {

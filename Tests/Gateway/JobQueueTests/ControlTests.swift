@@ -23,9 +23,9 @@ import Testing
         return views.first?.job
     }
 
-    @Test(.longerWhenAsked)
+    @Test(.whenAsked)
     func `after a plain success no ended or paused job starts, and no later job is deleted`() {
-        let seeds = TestRun.seeds(short: 2, full: 24, long: 200)
+        let seeds = 1...UInt64(TestRun.isLong ? 200 : 24)
         let results = seeds.map(ControlScenario.run)
         for (seed, result) in zip(seeds, results) {
             #expect(result.violations == [] && result.plain > 0, "seed \(seed)")
@@ -34,7 +34,7 @@ import Testing
     }
 
     /// A pause just after a join that gossip has told nobody, beside a disk that hangs or is slow.
-    @Test(arguments: [21, 63, 6_014])
+    @Test(.whenAsked, arguments: [21, 63, 6_014])
     func `a job that moves to a new holder does not outrun a pause`(seed: UInt64) {
         #expect(ControlScenario.run(seed: seed).violations == [])
     }

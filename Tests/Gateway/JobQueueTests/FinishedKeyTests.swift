@@ -110,7 +110,7 @@ extension Holders {
         #expect([0, 1].map(cluster.keys) == [5, 5] && cluster.sentJobs == 0)
     }
 
-    @Test func `living jobs are repaired before any key`() {
+    @Test(.whenAsked) func `living jobs are repaired before any key`() {
         let cluster = Holders(2)
         cluster.finish(keys: 0..<1_000)
         cluster.finish(keys: 1_000..<1_500)

@@ -9,7 +9,8 @@ import Testing
 
 /// What must travel with jobs that move to another holder, and what must not hold them up.
 @Suite(.scoped) struct MovingJobTests {
-    @Test func `a holder that is cut off during a move has the pause with its first job`() {
+    @Test(.whenAsked)
+    func `a holder that is cut off during a move has the pause with its first job`() {
         let moved = (1...4).map { calls in
             let cluster = Holders(3, absent: [0], limitBytes: 1 << 24)
             cluster.set(at: 1, .paused) { $0.isPaused = true }

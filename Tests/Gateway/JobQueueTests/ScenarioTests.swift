@@ -14,7 +14,7 @@ import Testing
         #expect(result.violations == [] && result.jobs > 20)
     }
 
-    @Test func `a holder that was cut off asks the others about a key`() {
+    @Test(.whenAsked) func `a holder that was cut off asks the others about a key`() {
         #expect(QueueScenario.run(seed: 9_692).violations == [])
     }
 
@@ -36,7 +36,7 @@ import Testing
         #expect(result.violations == [] && result.plain + result.partial > 3)
     }
 
-    @Test func `the check notices a planted loss`() {
+    @Test(.whenAsked) func `the check notices a planted loss`() {
         let violations = QueueScenario.run(seed: 6, plantsLoss: true).violations
         #expect(violations.contains { $0.hasSuffix("is lost") })
     }

@@ -39,7 +39,7 @@ import Testing
         #expect(cluster.count()?.waiting == 0)
     }
 
-    @Test func `one reply of a former primary frees only the jobs that it is about`() {
+    @Test(.whenAsked) func `one reply of a former primary frees only the jobs that it is about`() {
         let cluster = Holders(2)
         let (first, second) = (cluster.ranked[0], cluster.ranked[1])
         let batches = (0..<2).map { _ in cluster.jobs(JobSyncCall.entryLimit) }

@@ -265,7 +265,7 @@ import Testing
         #expect(few < 4 * 512, "a statement for each message takes more")
     }
 
-    @Test(arguments: [1, 2, 3] as [UInt64])
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 1, full: 3))
     func `each message is acknowledged or counted as lost, however batches and leases are cut`(
         seed: UInt64
     ) async throws {

@@ -11,7 +11,7 @@ import Testing
 ///
 /// A sender and a recipient have tiny limits. Each job has a topic, and each topic one consumer.
 @Suite(.scoped) struct ConservationTests {
-    @Test(arguments: ModelTests.seeds)
+    @Test(.longerWhenAsked, arguments: ModelTests.seeds)
     func `no accepted message goes missing, whatever fills up, fails, is forgotten or restarts`(
         seed: UInt64
     ) async throws {

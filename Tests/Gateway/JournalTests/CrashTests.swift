@@ -18,7 +18,8 @@ struct CrashTests {
 
     init() throws { folder = try Folder() }
 
-    @Test func `everything that was acknowledged is there exactly once after every kill`()
+    @Test(.whenAsked)
+    func `everything that was acknowledged is there exactly once after every kill`()
         async throws
     {
         let writer = try TestProgram("journal-writer")

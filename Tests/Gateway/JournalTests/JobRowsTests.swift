@@ -152,7 +152,7 @@ extension JournalStore {
         return (record, contents)
     }
 
-    @Test(arguments: 1...24 as ClosedRange<UInt64>)
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 2, full: 24))
     func `the rows answer as the simulation's table does, also after failures and restarts`(
         seed: UInt64
     ) async throws {

@@ -14,7 +14,8 @@ struct ModelTests {
     private static let steps = isLong ? 20_000 : 1_500
     static var seeds: [UInt64] {
         let hash = ProcessInfo.processInfo.environment["PINGD_COMMIT"] ?? ""
-        return [1, 2, 3] + (UInt64(hash.prefix(12), radix: 16).map { [$0] } ?? [])
+        let fresh = TestRun.isFull ? UInt64(hash.prefix(12), radix: 16) : nil
+        return TestRun.seeds(short: 1, full: 3) + (fresh.map { [$0] } ?? [])
     }
 
     private static var limits: JournalLimits {
@@ -39,7 +40,7 @@ struct ModelTests {
         return limits
     }
 
-    @Test(arguments: seeds)
+    @Test(.longerWhenAsked, arguments: seeds)
     func `a journal answers like its model, whatever is asked and whenever it restarts`(
         seed: UInt64
     ) async throws {

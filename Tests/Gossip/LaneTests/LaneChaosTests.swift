@@ -11,7 +11,8 @@ import Testing
 @Suite(.scoped) struct LaneChaosTests {
     private static let isLong = TestRun.isLong
 
-    @Test func `whatever is cut, repeated and restarted, each message comes once and in order`() {
+    @Test(.whenAsked)
+    func `whatever is cut, repeated and restarted, each message comes once and in order`() {
         var (cuts, restarts, messages, answers) = (0, 0, 0, 0)
         let seeds: Range<UInt64> = 0..<(Self.isLong ? 5_000 : 300)
         for seed in seeds {

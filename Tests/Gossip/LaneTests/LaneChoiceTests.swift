@@ -151,7 +151,7 @@ import Wire
         }
     }
 
-    @Test func `who is left alone is remembered for a bounded number of members`() {
+    @Test(.whenAsked) func `who is left alone is remembered for a bounded number of members`() {
         var choice = LaneChoice(isOn: true)
         for index in 0..<5_000 {
             let now = Instant(nanoseconds: Int64(index))

@@ -54,7 +54,7 @@ import Wire
         }
     }
 
-    @Test(arguments: 11...14 as ClosedRange<UInt64>)
+    @Test(.whenAsked, arguments: 11...14 as ClosedRange<UInt64>)
     func `with one packet in ten lost nobody is declared dead`(seed: UInt64) {
         var cluster = VirtualCluster(10, seed: seed)
         cluster.run(for: .seconds(5))

@@ -98,7 +98,7 @@ import Wire
         }
     }
 
-    @Test(arguments: 1...8 as ClosedRange<UInt64>)
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 2, full: 8))
     func `nothing that is received breaks what must hold`(seed: UInt64) {
         var nonsense = Nonsense(random: SplitMix64(seed: seed))
         var settings = MembershipSettings.local

@@ -210,7 +210,7 @@ import Wire
         #expect(participant.recall([], at: .seconds(300)).isEmpty)
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 1, full: 3))
     func `another cluster that starts at the address of a dead member stays another`(seed: UInt64) {
         var cluster = VirtualCluster(4, seed: seed)
         cluster.run(for: .seconds(10))

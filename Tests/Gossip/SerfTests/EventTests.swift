@@ -58,7 +58,7 @@ import Wire
     }
 
     /// Whatever comes, only whole messages are passed on, unchanged, and the buffers stay bounded.
-    @Test(arguments: 0..<20 as Range<UInt64>)
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 2, full: 20))
     func `broken messages are dropped and counted`(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         let originals = MessageVectorTests.cases.map(\.hex.bytes)

@@ -19,7 +19,7 @@ import Testing
         #expect(result.counts.packetsLost > 500)
     }
 
-    @Test func `one seed gives one trace, byte for byte, and another seed another`() {
+    @Test(.whenAsked) func `one seed gives one trace, byte for byte, and another seed another`() {
         var scenario = ChaosScenario()
         scenario.nodes = 8
         scenario.duration = .seconds(240)

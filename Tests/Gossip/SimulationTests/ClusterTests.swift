@@ -159,7 +159,8 @@ import Wire
         #expect(cluster.checker.violations.isEmpty)
     }
 
-    @Test func `evidence is told to a driver that asks for it, and changes nothing else`() {
+    @Test(.whenAsked)
+    func `evidence is told to a driver that asks for it, and changes nothing else`() {
         var settings = ClusterSettings(nodes: 8)
         settings.plan = .chaos(nodes: 8, until: time(150), seed: 3)
         settings.checksEvery = 8

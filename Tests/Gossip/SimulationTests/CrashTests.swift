@@ -29,7 +29,7 @@ import Wire
         #expect(before.times.count == 1 && before.times[0] > .seconds(4))
     }
 
-    @Test(arguments: FalseDeathScenario.Disturbance.allCases)
+    @Test(.whenAsked, arguments: FalseDeathScenario.Disturbance.allCases)
     func `a fault that is no crash is not taken for one`(kind: FalseDeathScenario.Disturbance) {
         let scenario = FalseDeathScenario(detectsCrashes: true, disturbances: [kind])
         let counts = (1...2).map(scenario.run).reduce(FalseDeaths(), +)

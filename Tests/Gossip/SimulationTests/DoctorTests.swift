@@ -13,7 +13,7 @@ import Testing
         }
     }
 
-    @Test func `one fault is named, and is never called well`() {
+    @Test(.whenAsked) func `one fault is named, and is never called well`() {
         let scores = Self.scores(faults: 1, seeds: 1...40)
         let judged = scores.filter(\.isJudged)
         #expect(judged.count >= 20 && judged.count(where: \.isRight) * 100 >= judged.count * 95)

@@ -78,7 +78,7 @@ import Wire
         }
     }
 
-    @Test func `without any of that the owner is away until it exchanges tables`() {
+    @Test(.whenAsked) func `without any of that the owner is away until it exchanges tables`() {
         let longest = Self.seeds
             .flatMap { absences(seed: $0, unprotected: Set(0...Self.intruder)) }
             .max()

@@ -50,7 +50,9 @@ import Wire
         }
     }
 
-    @Test func `in a small cluster each event reaches everybody by gossip alone`() throws {
+    @Test(.whenAsked) func `in a small cluster each event reaches everybody by gossip alone`()
+        throws
+    {
         var settings = settings(nodes: 9, loss: 0)
         settings.startsAcquainted = true
         settings.membership.pushPullInterval = .zero
@@ -65,7 +67,8 @@ import Wire
         #expect(cluster.nodes.map(\.userEvents.count) == Array(repeating: 200, count: 9))
     }
 
-    @Test func `who leaves cleanly has left for everybody, and who crashes has failed`() {
+    @Test(.whenAsked) func `who leaves cleanly has left for everybody, and who crashes has failed`()
+    {
         var settings = settings(nodes: 40, loss: 0.02)
         let leavers = Array(20..<36)
         for (place, number) in leavers.enumerated() {
@@ -86,7 +89,8 @@ import Wire
     }
 
     /// Three members exchange states with one that is leaving, before its intent reaches them.
-    @Test func `a leave that a state has hidden becomes known with the next exchanges`() {
+    @Test(.whenAsked) func `a leave that a state has hidden becomes known with the next exchanges`()
+    {
         var settings = settings(nodes: 30, loss: 0)
         settings.followsViews = false
         settings.startsAcquainted = true

@@ -29,7 +29,8 @@ import Testing
 
     private static let packets = seeds()
 
-    @Test(arguments: 1...10) func `no packet traps or grows beyond its bounds`(seed: UInt64) {
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 2, full: 10))
+    func `no packet traps or grows beyond its bounds`(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         let decoder = PacketDecoder()
         var taken = 0
@@ -47,7 +48,8 @@ import Testing
         #expect(taken > 500 && dropped > 500)
     }
 
-    @Test(arguments: 1...10) func `no stream traps, and pieces change nothing`(seed: UInt64) {
+    @Test(.longerWhenAsked, arguments: TestRun.seeds(short: 2, full: 10))
+    func `no stream traps, and pieces change nothing`(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         let vectors = StreamVectorTests.vectors
         var frames = 0

@@ -217,7 +217,7 @@ import Testing
         return front
     }
 
-    @Test(arguments: Absence.allCases)
+    @Test(.whenAsked, arguments: Absence.allCases)
     func `each client waits for a member that is expected back, and for no other`(absence: Absence)
         throws
     {

@@ -18,7 +18,7 @@ import Testing
         return (try NodeProcess(name, site + options), listener)
     }
 
-    @Test(arguments: [[], ["--serf"]])
+    @Test(.whenAsked, arguments: [[], ["--serf"]])
     func `a fault of two gateways is one finding at every node, until it is repaired`(
         options: [String]
     ) throws {
@@ -79,7 +79,8 @@ import Testing
         #expect(try status(first, "?local=true").ok)
     }
 
-    @Test func `a site that hangs is not well at any node, also if its visitors give up`() throws {
+    @Test(.whenAsked)
+    func `a site that hangs is not well at any node, also if its visitors give up`() throws {
         let hanging = Watched(0)
         let server = try ScriptedServer { connection, _ in
             guard let head = try? connection.head() else { return }

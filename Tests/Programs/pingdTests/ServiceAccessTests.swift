@@ -38,7 +38,7 @@ import Testing
         #expect(try Settings.refusal(file: file)?.sentence.contains(words) == true)
     }
 
-    @Test func `flags, a variable and a file give the same rules`() throws {
+    @Test(.whenAsked) func `flags, a variable and a file give the same rules`() throws {
         var random = SplitMix64(seed: 3)
         let (entries, base) = (
             ["a", "b-*", "tag:k=v", "tag:k=", "*"], ["--service-register", "::1/128"]

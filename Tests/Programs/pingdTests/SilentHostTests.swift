@@ -33,7 +33,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true], [[], ["--serf"]])
+    @Test(.whenAsked, arguments: [false, true], [[], ["--serf"]])
     func `the survivor of two serves after its restart, and can forget the other`(
         isKnownDead: Bool,
         flags: [String]
@@ -70,7 +70,7 @@ import Testing
         case silentApplicationHost, silentBoth, crashedBoth
     }
 
-    @Test(arguments: Loss.allCases)
+    @Test(.whenAsked, arguments: Loss.allCases)
     func `a gateway is out only if another one may still reach the instances`(loss: Loss) throws {
         let front = try NodeProcess("front", gateway(at: site))
         let back = try NodeProcess("back", application() + ["--join", front.address])

@@ -310,7 +310,7 @@ import Testing
     }
 
     /// A search of all rules for each host would take many minutes.
-    @Test func `thousands of hosts with rules and guards start`() throws {
+    @Test(.whenAsked) func `thousands of hosts with rules and guards start`() throws {
         let hosts: [String] = (0..<2_000).map { "h\($0).test" }
         let file: String = Self.file(
             (hosts + [#""*""#]).map { "\($0): web" }.joined(separator: ", "),
