@@ -187,6 +187,9 @@ class Release:
         for former in Path("Tests/Released").glob("openapi-*.yaml"):
             former.unlink()
         shutil.copy("openapi.yaml", f"Tests/Released/openapi-{self.version}.yaml")
+        # The records no longer have the broken promises, so these lines could only hide new breaks.
+        breaks = Path("Tests/Released/breaks.txt")
+        breaks.write_text("".join(re.findall(r"^#.*\n", breaks.read_text(), re.MULTILINE)))
         if git("status", "--porcelain", "Tests/Released"):
             subprocess.run(["git", "add", "Tests/Released"], check=True)
             subprocess.run(["git", "commit", "--quiet", "--message",
