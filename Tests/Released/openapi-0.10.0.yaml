@@ -2,56 +2,106 @@
 openapi: 3.1.0
 info:
   title: pingd
-  version: 0.9.0
-  summary: An HTTP API to a gossip cluster, served by one of its members.
+  version: 0.10.0
+  summary: >-
+    The HTTP API of pingd, which turns a few Linux hosts into a cluster with no central server.
   description: |
-    `pingd` is a full member of a cluster that uses HashiCorp's memberlist protocol. This API shows
-    the cluster as that member sees it, and sends messages through it.
+    pingd turns a few Linux hosts into a cluster, with no central server. Run it on each host. Any
+    program can then ask who is alive (`GET /members`) and message other hosts (`POST /send`). It
+    speaks HashiCorp's memberlist protocol, and includes an HTTPS reverse proxy and a replicated job
+    queue. Every node serves this API, and shows the cluster as that node sees it.
+
+    **Terms**
+
+    A *node* is a pingd process. A *member* is any participant in the cluster, whether or not it is
+    pingd. The API also has a few names of its own:
+
+    - *holder*: a replica, that is, a node that stores a copy of a queue.
+    - *lane*: the persistent TCP connection between two nodes.
+    - *detour*: a lane that is relayed through a third node, because the direct link is down.
+    - *forward*: a TCP proxy from a local port to a service.
+    - *finding*: a diagnostic (an error, warning or note) from `/status` or `/doctor`.
+    - *promise*: a health condition, such as "this service has a healthy instance".
+    - *verdict*: the overall status, which follows from the promises.
 
     **Requests**
 
-    - Bodies are JSON in UTF-8 (RFC 8259). They are read as JSON if the content type is JSON, if it
-      is missing, and if it is the one that `curl -d` sends by default. Form data and UTF-16 are
-      refused.
-    - In JSON, strings must be Unicode, keys unique, and nesting at most 64 deep. Numbers are exact
-      up to 2^64-1. A byte-order mark before the text is ignored.
-    - Unknown fields of a body and unknown parameters are errors.
-    - `null` for an optional field counts as absent; up to 0.8.0 it gets 400. The exceptions are
-      `json` as the only payload, the only recipient, a queue's settings, and the values of tags and attributes.
+    - Bodies are JSON in UTF-8 (RFC 8259). A body is parsed as JSON if its content type is JSON, is
+      missing, or is the one that `curl -d` sends by default. Form data and UTF-16 are rejected.
+    - In JSON, strings must be valid Unicode, keys must be unique, and nesting is limited to 64
+      levels. Numbers are exact up to 2^64-1. A leading byte-order mark is ignored.
+    - Unknown body fields and unknown parameters are errors.
+    - `null` in an optional field counts as absent. The exceptions are `json` as the only payload,
+      the only recipient, a queue's settings, and the values of tags and attributes.
     - Durations are numbers with units, the largest unit first: `500ms`, `1.5s`, `1h30m`, `2d`. They
-      are whole milliseconds. A node up to 0.5.0 takes one whole number with `ms`, `s`, `m` or `h`.
-    - `HEAD` works wherever `GET` does. An unsupported method gets 405 with `Allow`.
+      must be whole milliseconds.
+    - `HEAD` works wherever `GET` does. An unsupported method returns 405 with `Allow`.
 
     **Responses**
 
-    - Every error is `application/problem+json` (RFC 9457). Programs should compare `code`.
-    - `X-Request-Id` is the request's header, or a new id if the request has none.
+    - Every error is `application/problem+json` (RFC 9457). Clients should check its `code`.
+    - `X-Request-Id` echoes the request's header, or is a new id if the request has none.
     - Every response has `Cache-Control: no-store`, except the two pages `/` and `/openapi.yaml`.
 
     **Observers**
 
-    `pingd --observe` is no member. It serves the operations that read members, events, history,
-    status and metrics, and `forget` for its own list. All others get 409 `only-observing`. Its
-    gossip address and the `self` of `GET /members` are empty.
+    `pingd --observe` watches a cluster without becoming a member. It serves the operations that
+    read members, events, history, status and metrics, and `forget` for its own list. All others
+    return 409 `only-observing`. Its gossip address and the `self` of `GET /members` are empty.
+
+    An observer lists the members that a majority of the polled members list, and knows the services
+    that pingd members announce in their tags. Its events and history show the changes between two
+    rounds of polling, with the time of the round and without a cause. While no member responds,
+    `GET /members` keeps the last list with `"complete":false`, and `/metrics` has no member counts.
+    `/readyz`, `/owner` and `/sd/prometheus` then return 503, so that Prometheus keeps its targets.
 
     **Disconnects**
 
-    A client that disconnects ends its request: a long poll, an event stream, a call or a proxied
-    request. A client that closes only its sending side (`nc -N`) counts as disconnected there, as
-    with nginx and Go's net/http. It still gets a response that comes within 2 s.
+    When a client disconnects, its long poll, event stream, call or proxied request is cancelled.
+    For these requests, a client that closes only its sending side (`nc -N`) counts as disconnected,
+    as with nginx and Go's net/http. It still receives a response that is ready within 2 s.
 
     **Access**
 
-    - `Host` must be `localhost`, an IP address, the machine's name, or a name from `--http-host`.
-      Other requests get 421.
-    - Requests with a foreign `Origin`, and those that a browser marks as another site's
-      (`Sec-Fetch-Site`), get 403. `--http-origin` allows pages of another origin; responses to them
-      have CORS headers.
-    - Every path needs the permission `read`, `send` or `operate`. Without it, a request gets 403
-      `not-permitted`. `--http-allow` limits all clients. A line in `--http-token-file`, or the name
-      in a client certificate, limits one of them.
-    - If a reload takes away what an open request needs, a long poll gets the 401, 403 or 421 of a
-      new request. The connection of any other request closes.
+    - `Host` must be `localhost`, an IP address, the machine's hostname, or a name from
+      `--http-host`. Other requests return 421.
+    - A request returns 403 if it has a foreign `Origin`, or if the browser marks it as coming from
+      another site (`Sec-Fetch-Site`). `--http-origin` allows pages from another origin, and
+      responses to them have CORS headers. Such a page sends its token in `Authorization`; cookies
+      are never allowed. A link on another site may lead only to the dashboard.
+    - Every path requires the permission `read`, `send` or `operate`, and returns 403
+      `not-permitted` without it. `--http-allow` restricts all clients. A line in
+      `--http-token-file`, or the name in a client certificate, restricts one client.
+    - If a client certificate has several common names, the client gets the permissions that all of
+      them share. A certificate without a common name has all permissions. If an earlier name cannot
+      be parsed, as in `CN=Service Accounts, CN=admin`, the last one must list its permissions.
+    - Without tokens and client certificates, the node gets the client's local user from the kernel.
+      Root and the node's own user have all permissions, and other users have those that
+      `--http-user` grants. Every user may make the `GET` requests that reveal no payload: all
+      except `/messages`, `/messages/dead`, `/send/{id}`, `/doctor`, a single instance, and the jobs
+      of a queue. A request that a node has proxied belongs to no user.
+    - A client whose user the kernel cannot identify, such as one in a container with its own
+      network, counts as a user without permissions. A node that requires tokens or client
+      certificates ignores users, and rejects `--http-user`.
+    - If a reload revokes the access that an open request needs, a long poll returns the same 401,
+      403 or 421 as a new request would. For any other request, the connection is closed.
+
+    **Permissions**
+
+    - `read` covers members, history, events, messages, services, status and metrics. Note that
+      fetching durable messages marks them as read.
+    - `send` covers sending messages, events, queries, calls and proxied requests; responding to
+      queries and calls; reading as a consumer; and adding jobs. Working on jobs requires both
+      `send` and `read`.
+    - `operate` covers tags, joining, leaving, forgetting members, deleting consumers, dead letters,
+      cancelling durable messages, instances, draining queues, keys and backups.
+
+    **Generated clients**
+
+    openapi-python-client and openapi-generator generate working Python clients from this file. The
+    latter's Go, Java and TypeScript clients are only known to compile. The response of
+    `GET /events` never ends, so read it as a stream: use `_get_kwargs` with httpx's `stream`, or
+    openapi-generator's `watch_events_without_preload_content`.
   license:
     name: Apache-2.0
     identifier: Apache-2.0
@@ -69,7 +119,7 @@ tags:
   - name: messages
     description: Messages, events, queries and calls.
   - name: queues
-    description: Jobs that any worker may do.
+    description: Jobs that any worker can process.
   - name: node
     description: The node itself.
 
@@ -79,17 +129,17 @@ paths:
       operationId: getDashboard
       summary: The dashboard
       description: |
-        One page with its style and script. It uses this API like any other client, and shows the
-        cluster live. The page itself contains no data of the node.
+        A single page with its own styles and script. It uses this API like any other client, and
+        shows the cluster live. The page itself contains no data from the node.
 
-        If the node requires a token, a browser (a client with `text/html` in `Accept`) gets the
-        page as the body of the 401. The page asks for the token and keeps it for the tab. It sends
-        the token in `Authorization`, never in an address.
+        If the node requires a token, a browser (a client with `text/html` in `Accept`) receives the
+        page as the body of the 401. The page prompts for the token and keeps it for that tab. It
+        sends the token in `Authorization`, never in a URL.
       tags: [node]
       parameters:
         - name: If-None-Match
           in: header
-          description: 304 if the page still has one of these tags.
+          description: Return 304 if the page's `ETag` is still one of these.
           schema: { type: string }
       responses:
         '200':
@@ -106,7 +156,8 @@ paths:
             ETag: { $ref: '#/components/headers/PageTag' }
         '401':
           description: >-
-            `unauthorized`: the node requires a token. A browser gets the page that asks for it.
+            `unauthorized`: the node requires a token. A browser receives the page, which prompts
+            for it.
           headers:
             WWW-Authenticate: { $ref: '#/components/headers/WWWAuthenticate' }
           content:
@@ -123,19 +174,19 @@ paths:
       operationId: listMembers
       summary: The members of the cluster, as this node sees them
       description: |
-        The members are sorted by name, bytewise. `counts` covers the whole cluster, whatever the
-        filter.
+        The members are sorted bytewise by name. `counts` covers the whole cluster, regardless of
+        filters.
 
-        `version` grows with every visible change, is higher after a restart, and is also the strong
-        `ETag`. With `after` and `wait`, the response comes as soon as the version is above `after`.
-        When the wait ends, it has the present list.
+        `version` increases with every visible change and after a restart, and is also the strong
+        `ETag`. To long-poll, set `after` and `wait`: the node responds as soon as the version is
+        above `after`, or with the current list when the wait expires.
 
-        A dead member stays in the list for 72 h (`--keep-dead`), and one that left for 24 h
-        (`--keep-left`), unless it comes back, or a site, a service or a group misses it.
-        The list has at most 10,000 of them, the latest.
+        A dead member stays listed for 72 h (`--keep-dead`), and one that left for 24 h
+        (`--keep-left`), unless it returns. It stays longer while a site, a service or a group is
+        missing it. The list keeps the 10,000 most recent of these members.
 
-        `complete` is false while the node has not found its cluster. Do not take the list for the
-        whole cluster then. Operations that need all members respond with 503 `members-not-known`.
+        `complete` is false until the node has found its cluster. Until then, the list may be
+        partial, and operations that need all members return 503 `members-not-known`.
       tags: [cluster]
       parameters:
         - name: state
@@ -151,8 +202,8 @@ paths:
         - name: name
           in: query
           description: >-
-            Only members whose name matches. `*` stands for any characters, `?` for one. If
-            repeated, one of the patterns must match.
+            Only members whose name matches this pattern. `*` matches any characters, and `?`
+            matches one. If repeated, any of the patterns may match.
           schema: { type: array, items: { type: string, maxLength: 256 } }
           style: form
           explode: true
@@ -169,7 +220,7 @@ paths:
         - name: service
           in: query
           description: >-
-            Only members with a healthy instance of this service. An unknown service gets 404,
+            Only members with a healthy instance of this service. An unknown service returns 404,
             except with `after`.
           schema: { $ref: '#/components/schemas/ServiceName' }
           example: api
@@ -180,7 +231,7 @@ paths:
           example: 17
         - name: wait
           in: query
-          description: How long to wait for that, at most `5m`. Needs `after`.
+          description: How long to wait for a version above `after`, at most `5m`. Requires `after`.
           schema: { $ref: '#/components/schemas/Duration' }
           example: 30s
         - $ref: '#/components/parameters/IfNoneMatch'
@@ -231,8 +282,8 @@ paths:
       operationId: getMember
       summary: One member
       description: >-
-        The member may be dead or have left, as long as `/members` lists it. `history` has its
-        newest 10 entries of `/history`, the newest first.
+        Also returns a member that is dead or has left, as long as `/members` lists it. `history`
+        contains its 10 newest entries from `/history`, newest first.
       tags: [cluster]
       parameters:
         - name: name
@@ -295,35 +346,36 @@ paths:
       operationId: listScrapeTargets
       summary: Members as targets for Prometheus
       description: |
-        For Prometheus's `http_sd_config`. Each member is a group with its address and these labels:
+        For Prometheus's `http_sd_config`. Each member is a target group with its address and these
+        labels:
 
         - `__meta_pingd_name`, `__meta_pingd_state`
         - `__meta_pingd_address`, the gossip address
-        - `__meta_pingd_tag_…` for each tag that is not nested. Characters that a label cannot have
-          become `_`.
+        - `__meta_pingd_tag_…` for each tag that is not nested. Characters that are invalid in a
+          label become `_`.
 
         Dead members are included as long as they are listed, so that Prometheus reports them as
         down, unless another member has taken their address. Members that left are included only if
-        `state` names that state.
+        you select them with `state`.
 
-        A node that has not found its cluster responds with 503, so Prometheus keeps its targets.
+        A node that has not found its cluster returns 503, so that Prometheus keeps its targets.
       tags: [cluster]
       parameters:
         - name: port
           in: query
           description: >-
-            The port to scrape. By default, the targets are the members' own HTTP APIs, which have
-            `/metrics`; members without a known API address are left out.
+            The port to scrape. By default, the targets are the members' own HTTP APIs, which serve
+            `/metrics`; members without a known API address are omitted.
           schema: { type: integer, minimum: 1, maximum: 65535 }
           example: 9100
         - name: service
           in: query
           description: >-
-            Only the instances of this service, of any health, with the labels
-            `__meta_pingd_service` and `__meta_pingd_health`, and if they have an id or tags,
-            `__meta_pingd_instance` and `__meta_pingd_instance_tags` (`,v2,canary,`). With `port`, a
-            member is one target. Without `port`, the targets are their
-            addresses; instances that only their member reaches are left out.
+            Only the instances of this service, healthy or not. They have the labels
+            `__meta_pingd_service` and `__meta_pingd_health`. Those with an id or tags also have
+            `__meta_pingd_instance` and `__meta_pingd_instance_tags` (`,v2,canary,`). With `port`,
+            each member is one target. Without `port`, the targets are the instances' addresses, and
+            instances that only their own member can reach are omitted.
           schema: { $ref: '#/components/schemas/ServiceName' }
           example: api
         - name: state
@@ -378,8 +430,8 @@ paths:
       operationId: previewForget
       summary: The durable messages that forgetting a member would cancel
       description: >-
-        Asks every pingd node. It changes nothing, and needs the permission `operate`, as
-        forgetting does.
+        Queries every pingd node, and changes nothing. Like forgetting itself, it requires the
+        permission `operate`.
       tags: [cluster]
       parameters:
         - name: name
@@ -395,7 +447,7 @@ paths:
           example: 5s
       responses:
         '200':
-          description: What waits for the member.
+          description: The messages that are waiting for the member.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/ForgetPreview' }
@@ -415,16 +467,18 @@ paths:
   /members/{name}/forget:
     post:
       operationId: forgetMember
-      summary: Removes a dead member from the lists
+      summary: Remove a dead member from the member lists
       description: |
-        Removes a member that died or left from the lists of this node and of every other pingd
-        node. They also stop looking for it, and cancel the durable messages that wait for it,
-        except those that follow their key. If the member comes back, it is a member as before.
+        Removes a member that died or left from the lists of this node and every other pingd node.
+        The nodes also stop trying to reach it, and cancel the durable messages that are waiting for
+        it, except those sent with `follow`. If the member returns, it is a member as before. A node
+        that is down during this request removes the member later, but keeps its own durable
+        messages for it.
 
-        In a Serf cluster (`--serf`), Serf's agents forget it too, as after
-        `serf force-leave -prune`. The node first asks three other members: it gives 409 if they
-        take the member for alive, and 503 if none answers. Other memberlist programs forget dead
-        members by themselves.
+        In a Serf cluster (`--serf`), the Serf agents forget it too, as after
+        `serf force-leave -prune`. The node first checks with three other members: it returns 409 if
+        they consider the member alive, and 503 if none responds. Other memberlist implementations
+        forget dead members on their own.
       tags: [cluster]
       parameters:
         - name: name
@@ -449,7 +503,7 @@ paths:
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
         '404':
-          description: '`unknown-member`: none of the nodes that answered lists that name.'
+          description: '`unknown-member`: none of the nodes that responded lists that name.'
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -482,16 +536,29 @@ paths:
   /history:
     get:
       operationId: getHistory
-      summary: What happened to members, and why
+      summary: The history of membership and of operational changes
       description: |
-        Which members joined, were suspected, died, left or came back, as this node saw it.
-        `evidence` has what led to each change: attempts to reach the member, and reports of other
-        members. The node keeps the newest 10,000 entries, at most 16 MiB. With `--data-dir` they
-        survive a restart.
+        Shows which members joined, were suspected, died, left or returned, as this node saw it.
+        `evidence` lists what led to each change: attempts to reach the member, and reports from
+        other members. The node keeps the newest 10,000 entries, up to 16 MiB. With `--data-dir`,
+        they survive a restart.
 
-        The entries are in the order in which they happened. With `after` or `since`, the response
-        has the first entries from there, otherwise the newest. It has at most 8 MiB. To read on,
-        set `after` to the number of the last entry.
+        The entries are in chronological order. With `after` or `since`, the response contains the
+        first entries from that point; otherwise it contains the newest. It is limited to 8 MiB. For
+        the next page, set `after` to the number of the last entry.
+
+        These types record operational changes:
+
+        - `deploy`: a registered instance became healthy, or an instance began to serve at a new
+          address.
+        - `roll-back`: the same, but for a version that the member ran before its last one, if the
+          instance has a tag or replaces the others.
+        - `instance-end`: an instance was removed without a replacement.
+        - `drain`, `resume`: instances were taken out of rotation, or put back.
+        - `reload` lists the settings that changed, and `reload-failed` gives the error.
+        - `maintenance`: the set of sites in maintenance changed.
+        - `certificate`: the member obtained a certificate from a CA.
+        - `key-rotation`: the member began to encrypt with another key.
       tags: [cluster]
       parameters:
         - name: member
@@ -502,8 +569,8 @@ paths:
         - name: since
           in: query
           description: >-
-            Only entries since then: a duration before now, or a time in RFC 3339 format that is not
-            in the future.
+            Only entries since this time. Give a duration before now, or an RFC 3339 time that is
+            not in the future.
           schema: { type: string, minLength: 1 }
           example: 1h
         - name: types
@@ -523,17 +590,43 @@ paths:
                 - name-conflict
                 - finding-begin
                 - finding-end
+                - deploy
+                - roll-back
+                - instance-end
+                - drain
+                - resume
+                - reload
+                - reload-failed
+                - maintenance
+                - certificate
+                - key-rotation
           style: form
           explode: false
           example: [member-dead, member-leave]
         - name: findings
           in: query
-          description: >-
-            Also lists when errors and warnings of `GET /status` began and ended, as `finding-begin`
-            and `finding-end` with the code in `cause`. Otherwise these are listed only if `types`
-            names them. A finding that is not about one member has this node's name as `member`.
-            `address` is empty if the list of members lacks that name.
+          description: |
+            Also list when the errors and warnings of `GET /status` began and ended, as
+            `finding-begin` and `finding-end` with the code in `cause`. Otherwise these are listed
+            only if `types` includes them. If a finding is not about a single member, `member` is
+            this node's name. `address` is empty if that name is not in the member list.
+
+            A queue's findings are recorded at the node that serves the queue, and
+            `requests-failing` at the node that proxies the requests. A finding that is still open
+            when pingd stops gets no `finding-end`.
           schema: { type: boolean }
+        - name: changes
+          in: query
+          description: >-
+            Also list the operational changes at this node, which are the types from `deploy` on.
+            Otherwise these are listed only if `types` includes them.
+          schema: { type: boolean }
+        - name: scope
+          in: query
+          description: >-
+            Also list the changes at up to 128 other members, and sort by time. Cannot be combined
+            with `after`.
+          schema: { type: string, enum: [cluster] }
         - name: after
           in: query
           description: Only entries with a higher number.
@@ -541,7 +634,7 @@ paths:
           example: 1795341603120001
         - name: limit
           in: query
-          description: The most entries in the response.
+          description: The maximum number of entries to return.
           schema: { type: integer, minimum: 1, maximum: 10000, default: 100 }
       responses:
         '200':
@@ -559,13 +652,13 @@ paths:
                     incarnation: 1
                     cause: process-ended
                     summary: >-
-                      node2 is dead: port 7947 refuses connections; the program has ended, or a
+                      node2 is dead: port 7947 refuses connections; the process has exited, or a
                       firewall rejects them.
                     evidence:
                       - at: '2026-11-22T11:30:03.400Z'
                         kind: ping
                         result: no-answer
-                        text: A ping over UDP got no answer.
+                        text: A ping over UDP got no response.
                       - at: '2026-11-22T11:30:03.400Z'
                         kind: tcp-ping
                         result: refused
@@ -596,31 +689,44 @@ paths:
       operationId: sendMessage
       summary: Send a message to one, several or all other members
       description: |
-        Without `to`, the message goes to every other member that is alive or suspect. If some
-        recipients fail, the status is still 200, and the response counts both. If there is no other
-        member, it is 200 with an empty list.
+        Without `to`, the message goes to every other member that is alive or suspect. If only some
+        recipients fail, the status is still 200, and the response counts successes and failures. If
+        there is no other member, the status is 200 with an empty list.
 
-        **`wait`** sets how far each copy must come before the response. `sent` means that the
-        recipient's operating system has received every byte. `delivered` means that the recipient
-        has stored the message. Only this node and members with lanes can confirm that
-        (`confirmable`); for other members, `sent` is final. A lane carries messages of up to 1 MiB,
-        so `delivered` refuses a larger one for a member with lanes. If copies are still in progress
-        at the timeout, the status is 202, and `pending` counts them. `GET /send/{id}` and `receipt`
-        events report later changes.
+        **`wait`** sets the status that each recipient's copy must reach before the node responds.
+        `delivered`, the default, means that the recipient has stored the message. `sent` means that
+        its operating system has received every byte. Only this node and members with lanes can
+        confirm delivery (`confirmable`); for other members, `sent` is final. `sent` is also final
+        for a message above 1 MiB, which is too large for a lane. If you explicitly request
+        `delivered` for such a message to a member with lanes, it is rejected. If copies are still
+        in progress at the timeout, the status is 202, and `pending` counts them. `GET /send/{id}`
+        and `receipt` events report later changes.
 
-        **`Idempotency-Key`** makes retries safe. If the same request comes again, it gets the first
-        response with `Idempotency-Replayed: true`, and nothing is sent twice.
+        **`Idempotency-Key`** makes retries safe. A repeated request returns the first response with
+        `Idempotency-Replayed: true`, and nothing is sent twice.
 
-        **`durable`** stores the message on this node's disk before the response (202). The node
-        then delivers it to each recipient within `ttl`, also to members that are away now, and
-        after a restart. A pingd node takes it once, however often it is sent. This needs
+        **`durable`** stores the message on this node's disk, and then returns 202. The node
+        delivers it to each recipient, even if the recipient is down now or this node restarts. A
+        pingd node accepts the message once, however often it is retransmitted. The sender needs
         `--data-dir`.
 
-        **Other bodies.** With `application/octet-stream`, the body is the payload, and query
-        parameters set the rest; they are errors with a JSON body. Without any parameter, bytes that
-        are a valid JSON request whose `to` finds a member get 400, because they would go to every
-        member. To send such bytes to all, add `reliable=true`.
-        `application/x-www-form-urlencoded`, which `curl -d` sends by default, is read as JSON.
+        Without `to`, a durable message goes to all other listed members, including stopped and dead
+        ones, except those that have left permanently. A recipient that you name may have left or
+        been forgotten up to a day ago. If one recipient's share of the outbox is full, the response
+        is 507, and the message is stored for no recipient. But if the message has no `to` and that
+        recipient is dead or has left, only its copy fails, with `overloaded`.
+
+        A recipient without a data directory confirms a durable message only when it is read. Its
+        reader sees each sender's oldest 2,048 durable messages or 512 KiB, and the next ones once
+        those have been read. If such a recipient restarts or its inbox overflows, a message may
+        arrive twice or late.
+
+        **Other content types.** With `application/octet-stream`, the body is the payload, and query
+        parameters set the options. With a JSON body, those parameters are errors. If a binary body
+        comes without any parameter, and is a valid JSON request whose `to` matches a member, it
+        returns 400, because some clients send JSON with that type, and it would otherwise go to
+        every member. To send such bytes to all members, add `reliable=true`.
+        `application/x-www-form-urlencoded`, which `curl -d` sends by default, is parsed as JSON.
       tags: [messages]
       parameters:
         - name: to
@@ -644,22 +750,23 @@ paths:
         - $ref: '#/components/parameters/ChosenTags'
         - name: topic
           in: query
-          description: As `topic` in a JSON body. Only with `application/octet-stream`.
+          description: The same as `topic` in a JSON body. Only with `application/octet-stream`.
           schema: { $ref: '#/components/schemas/Topic' }
         - name: reliable
           in: query
           description: >-
-            `true`, the normal case, sends over a stream or lane, `false` in one packet. Only with
-            `application/octet-stream`.
+            `true`, the default, sends over a stream or lane, and `false` sends a single packet.
+            Only with `application/octet-stream`.
           schema: { type: boolean }
         - name: timeout
           in: query
-          description: The longest time until the response. Only with `application/octet-stream`.
+          description: How long to wait before responding. Only with `application/octet-stream`.
           schema: { $ref: '#/components/schemas/SendTimeout' }
         - name: wait
           in: query
           description: >-
-            How far each copy must come before the response. Only with `application/octet-stream`.
+            The status that each copy must reach before the node responds. Only with
+            `application/octet-stream`.
           schema: { $ref: '#/components/schemas/SendWait' }
         - name: durable
           in: query
@@ -672,14 +779,14 @@ paths:
           schema: { $ref: '#/components/schemas/SendLifetime' }
         - name: follow
           in: query
-          description: As `follow` in a JSON body. Only with `application/octet-stream`.
+          description: The same as `follow` in a JSON body. Only with `application/octet-stream`.
           schema: { type: boolean }
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
         required: true
         description: >-
-          At most 1 MiB, or the value of `--http-max-body`. JSON with a duplicate key in any object
-          is refused.
+          Limited to 1 MiB, or to the value of `--http-max-body`. JSON with a duplicate key in any
+          object is rejected.
         content:
           application/json:
             schema: { $ref: '#/components/schemas/SendRequest' }
@@ -757,13 +864,14 @@ paths:
                 retryable: false
                 members: [node7]
         '409':
-          description: >-
-            `member-not-alive`: a named recipient is dead or has left. Nothing was sent. For some
-            seconds after a crash or a stop the message waits instead, in case the member restarts.
-            `idempotency-key-in-flight`: the request with this key is still in progress.
-            `idempotency-key-interrupted`: the node stopped during the request with this key, which
-            is not durable, and may have been carried out; or its stored response is damaged.
-            `no-journal`: durable messages need `--data-dir`.
+          description: |
+            - `member-not-alive`: a named recipient is dead or has left. Nothing was sent. For a few
+              seconds after a crash or a stop, the message waits instead, in case the member
+              restarts.
+            - `idempotency-key-in-flight`: the request with this key is still in progress.
+            - `idempotency-key-interrupted`: the node stopped during a non-durable request with this
+              key, which may have been executed; or the stored response is damaged.
+            - `no-journal`: durable messages require `--data-dir`.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -778,8 +886,8 @@ paths:
         '413':
           description: >-
             `payload-too-large`: the payload does not fit into one packet or stream, or into a lane
-            if it needs one for its topic or its confirmation.
-            `body-too-large`: the body is too large. `limit` is the number of bytes that fit.
+            if its topic or confirmation requires one. `body-too-large`: the body is too large.
+            `limit` is the maximum size in bytes.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -827,8 +935,8 @@ paths:
                 retryable: true
         '502':
           description: >-
-            `delivery-failed`: every copy has failed. `results` has the reason for each. With
-            `retryable`, none can have arrived.
+            `delivery-failed`: every copy has failed, and `results` gives the reason for each. If
+            `retryable` is true, none of them can have arrived.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -867,8 +975,8 @@ paths:
                 retryable: false
         '507':
           description: >-
-            `outbox-full`: too many durable messages wait for the member in `members`, or the disk
-            is full.
+            `outbox-full`: too many durable messages are waiting for the member in `members`, or the
+            disk is full.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -879,30 +987,37 @@ paths:
       operationId: sendBatch
       summary: Send many messages in one request
       description: |
-        Each line of the body is a JSON body of `POST /send`. Empty lines, CRLF and a byte-order
-        mark are allowed. Each recipient gets its reliable messages in the order of their lines.
+        Each line of the request is a JSON body as for `POST /send`. Empty lines, CRLF and a
+        byte-order mark are allowed. Each recipient receives its reliable messages in the order of
+        the lines.
 
-        **All lines are checked before any is sent.** If one is refused, nothing is sent, and `line`
-        in the problem has its number. `wait`, `timeout` and `durable` hold for all lines, so a line
-        may not set another value.
+        **All lines are validated before any is sent.** If one is rejected, nothing is sent, and
+        `line` in the error gives its number. `wait`, `timeout` and `durable` apply to all lines, so
+        a line cannot set a different value.
 
-        **The response** counts copies, one for each recipient of each line. `results` has only
-        those that did not come as far as asked. A slow recipient delays the response; copies that
-        have not left when the `timeout` ends fail with `timed-out`, or with `connection-refused`
-        if the member's port refuses.
+        **The response** counts copies, one for each recipient of each line. `results` lists only
+        those that did not reach the requested status. A slow recipient delays the response. Copies
+        that have not left the node when the `timeout` expires fail with `timed-out`, or with
+        `connection-refused` if the member's port refuses connections. Over a lane, such a copy
+        never arrives.
 
-        **`durable`** stores all lines in one commit. If a recipient's share of the outbox is full,
-        the request waits for room until its `timeout`. **`Idempotency-Key`** works as in
-        `POST /send`.
+        **`durable`** stores all lines in one transaction, and is limited to 64 MiB. If a
+        recipient's share of the outbox is full, the request waits for space until its `timeout`.
+        **`Idempotency-Key`** works as in `POST /send`.
+
+        A durable batch causes a `receipt` event only for a copy that expires. Other batches have no
+        receipts, and `GET /send/{id}` does not track them.
       tags: [messages]
       parameters:
         - name: wait
           in: query
-          description: How far each copy must come before the response; by default `sent`.
+          description: >-
+            The status that each copy must reach before the node responds. The default is
+            `delivered`, except that a durable batch returns as soon as it is stored.
           schema: { type: string, enum: [sent, delivered] }
         - name: timeout
           in: query
-          description: The longest time until the response.
+          description: How long to wait before responding.
           schema: { $ref: '#/components/schemas/SendTimeout' }
         - name: durable
           in: query
@@ -914,18 +1029,19 @@ paths:
           schema: { $ref: '#/components/schemas/SendLifetime' }
         - name: follow
           in: query
-          description: The value of `follow` for the lines that do not have it.
+          description: The default `follow` for lines that do not set it.
           schema: { type: boolean }
         - name: topic
           in: query
-          description: The topic of the lines that have none.
+          description: The default topic for lines that do not set one.
           schema: { $ref: '#/components/schemas/Topic' }
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
         description: >-
-          Lines of JSON, with the type `application/x-ndjson`. Generated clients do not know that
-          type, so `application/octet-stream` means the same. At most 1 MiB, or the value of
-          `--http-max-body`, and 100,000 copies. A body without lines is a batch of no messages.
+          One JSON value per line, with the type `application/x-ndjson`. Generated clients do not
+          support that type, so `application/octet-stream` is accepted too. The body is limited to
+          1 MiB, or to the value of `--http-max-body`, and to 100,000 copies. A body without lines
+          is an empty batch.
         content:
           application/octet-stream:
             schema: { type: string, format: binary }
@@ -934,7 +1050,8 @@ paths:
               {"to":"node2","json":{"page":17}}
       responses:
         '200':
-          description: Every copy came as far as asked or failed, and not all failed.
+          description: >-
+            Every copy has reached the requested status or failed, and not all of them failed.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/BatchResult' }
@@ -962,8 +1079,8 @@ paths:
               schema: { $ref: '#/components/schemas/Problem' }
         '413':
           description: >-
-            `batch-too-large`: the batch makes too many copies, or needs too many lookups of owners
-            and nearest members. `payload-too-large` or `body-too-large`, as in `POST /send`.
+            `batch-too-large`: the batch produces too many copies, or needs too many lookups of
+            owners and nearest members. `payload-too-large` or `body-too-large`, as in `POST /send`.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -989,8 +1106,8 @@ paths:
               schema: { $ref: '#/components/schemas/Problem' }
         '502':
           description: >-
-            `delivery-failed`: every copy has failed. `results` has the reason for each. With
-            `retryable`, none can have arrived.
+            `delivery-failed`: every copy has failed, and `results` gives the reason for each. If
+            `retryable` is true, none of them can have arrived.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -1004,8 +1121,8 @@ paths:
               schema: { $ref: '#/components/schemas/Problem' }
         '507':
           description: >-
-            `outbox-full`: the outbox had no room for the member in `members` within the
-            `timeout`. If that list is empty, the disk is full, and nothing has waited.
+            `outbox-full`: the outbox had no space for the member in `members` within the `timeout`.
+            If that list is empty, the disk is full, and the request did not wait.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -1016,16 +1133,17 @@ paths:
       operationId: getReceipt
       summary: The status of a message
       description: >-
-        The present status of each copy. The node knows its newest 10,000 messages, and durable ones
-        also after a restart. A status never goes back.
+        Returns the current status of each copy. The node remembers its newest 10,000 messages, and
+        remembers durable ones across restarts. A status never reverts to an earlier one. While a
+        recipient is shutting down, its copies stay `queued` until it acknowledges them.
       tags: [messages]
       parameters:
         - name: id
           in: path
           required: true
           description: >-
-            The `id` from the response to `POST /send`; for a durable batch its `id`, a dot, and the
-            number of a line.
+            The `id` from the response to `POST /send`. For a message in a durable batch, use the
+            batch's `id`, a dot and the line number.
           schema: { type: string, minLength: 1, pattern: '^[^\x00-\x1F\x7F]+$' }
       responses:
         '200':
@@ -1049,42 +1167,44 @@ paths:
       operationId: listMessages
       summary: Messages that this node has received
       description: |
-        The inbox holds the newest messages: by default 10,000, at most 64 MiB (`--inbox-messages`,
-        `--inbox-bytes`). `/self` counts deleted ones as `inbox-messages-forgotten`. Pings and pongs
-        of the demo have their own space, 10,000 or 4 MiB at most, so they do not displace other
-        messages.
+        The inbox holds the newest messages: by default 10,000, up to 64 MiB (`--inbox-messages`,
+        `--inbox-bytes`). `/self` counts deleted ones as `inbox-messages-forgotten`. The demo's
+        pings and pongs have a separate limit of 10,000 or 4 MiB, so they do not displace other
+        messages. Read a backlog here, because `GET /events` keeps only the newest events.
 
-        With `--data-dir` it also keeps, up to 1 GiB, every message that a consumer has not
-        acknowledged, and every durable message that no reader has fetched. A message is fetched
-        when it is in a response of this request or of `GET /events`, unless that has `peek`.
+        With `--data-dir`, the inbox also keeps up to 1 GiB of messages that a consumer has not
+        acknowledged, or that no reader has fetched, except UDP packets. A message counts as fetched
+        once this operation or `GET /events` has returned it without `peek`.
 
-        **Reading on.** Numbers grow by one with each message, whatever the filter, and are never
-        used again. To continue, set `after` to `next` minus one. With `wait`, the response comes
-        with the next message, or with an empty list when the wait ends. A response ends early with
-        the message that brings its payloads to 1 MiB.
+        **Paging.** Sequence numbers increase and are never reused, but they can jump, so do not use
+        them to count messages or detect losses. Filters do not affect them. For the next page, set
+        `after` to `next` minus one. With `wait`, the node responds when the next message arrives,
+        or with an empty list when the wait expires. A page ends early once its payloads reach
+        1 MiB.
 
-        **`gap`** is true if requested messages are no longer there, because they were deleted or
-        the node has restarted. If `after` is a number that this node has not used yet, the response
-        comes at once, with `gap`, an empty list and the correct `next`.
+        **`gap`** is true if requested messages are no longer available, because they were deleted
+        or the node has restarted. If `after` is a number that this node has not used yet, it
+        responds immediately with `gap`, an empty list and the correct `next`.
 
-        **Restarts.** Without `--data-dir`, numbers start again from the time of day in
-        microseconds, so they are higher than before unless the clock was set back. With
-        `--data-dir`, the inbox is on disk and the numbers continue.
+        **Restarts.** Without `--data-dir`, numbering restarts from the current time in
+        microseconds, so the numbers are higher than before unless the clock was set back. With
+        `--data-dir`, the inbox is on disk: stored messages keep their numbers, and the numbers of
+        new messages jump ahead.
 
-        **Repetitions.** A message arrives as often as it was sent. Only a broadcast that comes by
-        gossip, not over a lane, is sent several times, and the node removes repetitions that it
-        recognises. These have the same bytes and address, come within 10 s, and are in a packet
-        that only gossip makes. If another memberlist program gossips a single broadcast, it looks
-        like a message, and all repetitions appear. If the same bytes are gossiped twice within
-        10 s, the node shows them once.
+        **Duplicates.** A message arrives as often as it was sent. The exception is a broadcast that
+        travels by gossip instead of a lane, which is transmitted several times. The node drops the
+        duplicates that it recognises: those with the same bytes and address that arrive within
+        10 s, in a kind of packet that only gossip produces. If another memberlist implementation
+        gossips a broadcast on its own in a packet, it looks like a message, and all its duplicates
+        appear. If the same bytes are gossiped twice within 10 s, the node shows them once.
 
-        **Consumers** need `--data-dir`. With `consumer`, the response is a `Lease` of the messages
-        that this name has not had. The client also needs the permission `send`. Acknowledge
-        messages with `POST /messages/ack` before the lease ends; otherwise they are handed out
-        again, and after 5 times (`--delivery-attempts`) they become dead letters. Every consumer
-        gets every message, and clients that use the same name share them. `lost` and `dead` count
-        messages that will not come any more. They are reported once, and at once, whatever the
-        `wait`.
+        **Consumers** require `--data-dir`, and the client also needs the permission `send`. With
+        `consumer`, the response is a `Lease` of messages that this consumer has not received yet.
+        Acknowledge them with `POST /messages/ack` before the lease expires. Otherwise they are
+        redelivered, and become dead letters after 5 attempts (`--delivery-attempts`). Every
+        consumer receives every message, and clients that use the same name share the work. `lost`
+        and `dead` count messages that will no longer be delivered. Each is reported once, and
+        immediately, regardless of `wait`.
       tags: [messages]
       parameters:
         - name: consumer
@@ -1103,17 +1223,18 @@ paths:
         - name: start
           in: query
           description: >-
-            Where a new consumer begins. By default, with the oldest message. Only with `consumer`.
+            Where a new consumer starts. The default is the oldest message. Only with `consumer`.
           schema: { type: string, enum: [oldest, next] }
         - name: after
           in: query
           description: >-
-            Only messages with a higher number. 0, like no value, returns all messages in the inbox.
+            Only messages with a higher number. Omit it, or use 0, to start with the oldest message
+            in the inbox.
           schema: { $ref: '#/components/schemas/SequenceNumber' }
           example: 1795384800000000
         - name: limit
           in: query
-          description: The most messages in the response.
+          description: The maximum number of messages to return.
           schema: { type: integer, minimum: 1, maximum: 1000, default: 100 }
         - name: wait
           in: query
@@ -1128,15 +1249,15 @@ paths:
         - name: pings
           in: query
           description: >-
-            `false` leaves out the messages of the ping/pong demo: those whose `key` is `ping` or
-            `pong`. A consumer that leaves them out does not get the skipped ones later either.
+            `false` omits the messages of the ping/pong demo, whose `key` is `ping` or `pong`. A
+            consumer that skips them does not receive them later either.
           schema: { type: boolean, default: true }
           example: false
         - name: topic
           in: query
           description: >-
             Only messages with one of these topics. Repeatable. A consumer keeps the topics of its
-            first request; later requests name the same, or none.
+            first request, so later requests must specify the same topics or none.
           schema:
             type: array
             minItems: 1
@@ -1180,7 +1301,7 @@ paths:
               schema: { $ref: '#/components/schemas/Problem' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429':
-          description: '`overloaded`: too many requests of consumers are waiting.'
+          description: '`overloaded`: too many consumer requests are waiting.'
           headers:
             Retry-After: { $ref: '#/components/headers/RetryAfter' }
           content:
@@ -1191,11 +1312,11 @@ paths:
   /messages/ack:
     post:
       operationId: acknowledgeMessages
-      summary: Acknowledge messages of a consumer
+      summary: Acknowledge a consumer's messages
       description: >-
-        Acknowledged messages are not handed out again, even if their lease has ended. `unknown`
-        lists those that the consumer did not have: already acknowledged, dead letters, deleted from
-        the inbox, or never leased to it.
+        Acknowledged messages are not redelivered, even if their lease has expired. `unknown` lists
+        the messages that the consumer did not hold: those that are already acknowledged, are dead
+        letters, were deleted from the inbox, or were never leased to it.
       tags: [messages]
       requestBody:
         required: true
@@ -1222,8 +1343,9 @@ paths:
       operationId: listDeadLetters
       summary: 'Dead letters: messages that a consumer never acknowledged'
       description: >-
-        The oldest come first. They stay until they are retried or discarded. To continue, set `after`
-        to the last `number`. A response ends early with the message that brings its payloads to 1 MiB.
+        Dead letters are listed oldest first, and stay until they are retried or discarded. For the
+        next page, set `after` to the last `number`. A page ends early once its payloads reach
+        1 MiB.
       tags: [messages]
       parameters:
         - name: consumer
@@ -1236,7 +1358,7 @@ paths:
           schema: { $ref: '#/components/schemas/SequenceNumber' }
         - name: limit
           in: query
-          description: The most dead letters in the response.
+          description: The maximum number of dead letters to return.
           schema: { type: integer, minimum: 1, maximum: 1000, default: 100 }
       responses:
         '200':
@@ -1254,18 +1376,18 @@ paths:
   /messages/retry:
     post:
       operationId: retryDeadLetters
-      summary: Give a consumer its dead letters back
+      summary: Retry a consumer's dead letters
       description: >-
-        The consumer gets the messages again, under their numbers and with all attempts. A letter
-        stays if the inbox has no room, or if the consumer is deleted or has other topics now.
-        A request works for 10 s at most; repeat it with the `through` of its response while `done`
-        and `left` are above 0.
+        The messages are redelivered to the consumer with their original numbers and a full set of
+        attempts. A dead letter stays if the inbox has no space, or if the consumer was deleted or
+        now has different topics. One request runs for at most 10 s. While `done` and `left` are
+        both above 0, repeat it with the `through` from its response.
       tags: [messages]
       parameters:
         - name: consumer
           in: query
           required: true
-          description: The consumer whose dead letters are meant.
+          description: The consumer that the dead letters belong to.
           schema: { $ref: '#/components/schemas/ConsumerName' }
           example: mailer
         - name: after
@@ -1274,15 +1396,15 @@ paths:
           schema: { $ref: '#/components/schemas/SequenceNumber' }
         - name: through
           in: query
-          description: Only dead letters up to this number; without it, up to the newest.
+          description: Only dead letters up to this number. The default is the newest.
           schema: { $ref: '#/components/schemas/SequenceNumber' }
         - name: dryRun
           in: query
-          description: Only count the letters, in `left`.
+          description: Only count the dead letters, and return the count in `left`.
           schema: { type: boolean }
       responses:
         '200':
-          description: What was done.
+          description: The result.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/BulkResult' }
@@ -1300,15 +1422,14 @@ paths:
       operationId: discardDeadLetters
       summary: Delete a consumer's dead letters
       description: >-
-        The letters cannot be brought back.
-        A request works for 10 s at most; repeat it with the `through` of its response while `done`
-        and `left` are above 0.
+        This cannot be undone. One request runs for at most 10 s. While `done` and `left` are both
+        above 0, repeat it with the `through` from its response.
       tags: [messages]
       parameters:
         - name: consumer
           in: query
           required: true
-          description: The consumer whose dead letters are meant.
+          description: The consumer that the dead letters belong to.
           schema: { $ref: '#/components/schemas/ConsumerName' }
           example: mailer
         - name: after
@@ -1317,15 +1438,15 @@ paths:
           schema: { $ref: '#/components/schemas/SequenceNumber' }
         - name: through
           in: query
-          description: Only dead letters up to this number; without it, up to the newest.
+          description: Only dead letters up to this number. The default is the newest.
           schema: { $ref: '#/components/schemas/SequenceNumber' }
         - name: dryRun
           in: query
-          description: Only count the letters, in `left`.
+          description: Only count the dead letters, and return the count in `left`.
           schema: { type: boolean }
       responses:
         '200':
-          description: What was done.
+          description: The result.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/BulkResult' }
@@ -1366,7 +1487,7 @@ paths:
   /outbox:
     get:
       operationId: listOutbox
-      summary: Durable messages that wait at this node, by recipient
+      summary: Durable messages that are waiting at this node, by recipient
       tags: [messages]
       parameters:
         - name: to
@@ -1376,7 +1497,7 @@ paths:
           example: node2
       responses:
         '200':
-          description: What waits, and why.
+          description: The waiting messages, and why they are waiting.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Outbox' }
@@ -1400,10 +1521,10 @@ paths:
   /outbox/{name}:
     delete:
       operationId: cancelOutbox
-      summary: Cancel the durable messages that wait for a member
+      summary: Cancel the durable messages that are waiting for a member
       description: >-
-        Their copies fail with `given-up`. If the member is alive, those that are on their way may
-        still arrive.
+        The copies for this member fail with `given-up`. If the member is alive, those already in
+        transit may still arrive.
       tags: [messages]
       parameters:
         - name: name
@@ -1423,7 +1544,8 @@ paths:
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
         '404':
-          description: '`unknown-member`: no member has this name, and no message waits for it.'
+          description: >-
+            `unknown-member`: no member has this name, and no message is waiting for it.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -1456,7 +1578,7 @@ paths:
     get:
       operationId: previewConsumerDeletion
       summary: What deleting a consumer would do
-      description: It changes nothing, and needs the permission `operate`, as the deletion does.
+      description: Changes nothing. Like the deletion itself, it requires the permission `operate`.
       tags: [messages]
       parameters:
         - name: name
@@ -1467,7 +1589,7 @@ paths:
           example: mailer
       responses:
         '200':
-          description: The messages that would be given up, kept and repeated.
+          description: The numbers of messages that would be discarded, kept and redelivered.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/ConsumerPreview' }
@@ -1489,10 +1611,11 @@ paths:
       operationId: forgetConsumer
       summary: Delete a consumer and its leases
       description: >-
-        The inbox no longer keeps messages for it. Durable messages that no reader has fetched go on
-        waiting, unless the inbox is more than four fifths full and no other consumer wants them.
-        Its dead letters stay. A later consumer of this name begins with the oldest stored message,
-        but a worker that still runs goes on where it was.
+        The inbox no longer keeps messages for this consumer, but its dead letters stay. Durable
+        messages that no reader has fetched also stay, unless the inbox is more than 80 % full and
+        no other consumer wants them. A later consumer with this name starts at the oldest stored
+        message, but a worker that is still running continues from its position, without the
+        messages that it has leased.
       tags: [messages]
       parameters:
         - name: name
@@ -1520,9 +1643,9 @@ paths:
       operationId: listQueues
       summary: The queues that have jobs, workers or settings
       description: >-
-        The node asks every member that holds queues. `notKnown` names those that may have more
-        jobs, and are away or did not answer. A node that has never reached a member names the
-        silent addresses of its join list.
+        The node queries every member that holds queues. `notKnown` lists the members that may have
+        more jobs, but are down or did not respond. A node that has never reached a member lists the
+        unresponsive addresses of its join list there.
       tags: [queues]
       responses:
         '200':
@@ -1541,8 +1664,7 @@ paths:
     get:
       operationId: getQueue
       summary: The jobs, workers and holders of a queue
-      description: >-
-        A queue without jobs and workers has zeros.
+      description: For a queue without jobs or workers, the counts are zero.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -1578,22 +1700,23 @@ paths:
       operationId: listJobs
       summary: The waiting, running, delayed or damaged jobs
       description: >-
-        The jobs come in the order in which they are due. A page may have fewer than `limit`; go on
-        while it has `after`. Payloads and attributes need the permission `send` too.
+        The jobs are listed in the order in which they are due. A page may contain fewer than
+        `limit` jobs, so continue as long as the response has `after`. To see payloads and
+        attributes, the client also needs the permission `send`.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
         - name: state
           in: query
-          description: Which jobs.
+          description: The state of the jobs to list.
           schema: { type: string, enum: [waiting, running, delayed, damaged], default: waiting }
         - name: after
           in: query
-          description: The `after` of the last page.
+          description: The `after` from the previous page.
           schema: { type: string }
         - name: limit
           in: query
-          description: The most jobs in the response.
+          description: The maximum number of jobs to return.
           schema: { type: integer, minimum: 1, maximum: 1000, default: 100 }
       responses:
         '200':
@@ -1609,21 +1732,26 @@ paths:
         default: { $ref: '#/components/responses/Problem' }
     post:
       operationId: addJobs
-      summary: Add jobs that any worker may do
+      summary: Add jobs to a queue
       description: |
-        The response comes when both holders of the queue have the jobs on disk. Each job runs at
-        least once. A queue needs no setting, and this node needs no disk.
+        The node responds when both holders of the queue have the jobs on disk. Each job runs at
+        least once. You do not have to configure the queue first, and this node does not need a
+        disk.
 
-        **The body** is one job in JSON, lines of such jobs (`application/x-ndjson`), or the payload
-        itself (`application/octet-stream`). The parameters hold for the jobs without such a field,
-        and the queue's settings for the rest. `/queues/{name}/batch` takes several jobs as one JSON value.
-        A request has at most 10,000 jobs with 4 MiB of payloads, within `--http-max-body`.
+        **The body** is one job in JSON, one such job per line (`application/x-ndjson`), or the
+        payload itself (`application/octet-stream`). A job's own fields override the query
+        parameters, which override the queue's settings. To send several jobs as one JSON value, use
+        `/queues/{name}/batch`. A request is limited to 10,000 jobs and 4 MiB of payloads, and by
+        `--http-max-body`.
 
-        **All lines are stored, or none.** If one is refused, `line` in the problem has its number.
+        **All lines are stored, or none.** If one is rejected, `line` in the error gives its number.
 
-        **`Idempotency-Key`** makes a retry safe at any node. Here the key counts for one queue,
-        until 24 h after its jobs are done. A repetition gets the same ids, and
-        `Idempotency-Replayed: true`.
+        **`Idempotency-Key`** makes a retry safe at any node. Here the key is scoped to the queue,
+        and lasts until 24 h after its jobs are done. A repeated request returns the same ids, with
+        `Idempotency-Replayed: true`. Reusing the key with different payloads returns 422; options
+        are not compared. JSON is compared as bytes without white space, so a different key order or
+        escape makes a different payload. The key of a cancelled or purged job still prevents a
+        duplicate.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -1651,7 +1779,6 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '413': { $ref: '#/components/responses/JobsTooLarge' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
@@ -1665,10 +1792,11 @@ paths:
       operationId: addJobBatch
       summary: Add several jobs, as one JSON value
       description: |
-        It does what `POST /queues/{name}/jobs` does with lines, with the same parameters and limits.
+        Works like `POST /queues/{name}/jobs` with one job per line, and has the same parameters and
+        limits.
 
-        **All jobs are stored, or none.** If one is refused, `field` in the problem begins with its
-        position, counted from 0: `jobs[2].ttl`.
+        **All jobs are stored, or none.** If one is rejected, `field` in the error begins with its
+        index, counted from 0: `jobs[2].ttl`.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -1694,7 +1822,6 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '413': { $ref: '#/components/responses/JobsTooLarge' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
@@ -1708,9 +1835,9 @@ paths:
       operationId: getJob
       summary: One job, with its errors
       description: >-
-        A finished job is `done` for a minute, or with an idempotency key for a day. The payload and
-        attributes need the permission `send` too. If no member has the job and one cannot be asked,
-        the response is 503 `job-not-known`.
+        A finished job is shown as `done` for a minute, or for a day if it has an idempotency key.
+        To see the payload and attributes, the client also needs the permission `send`. If the job
+        is not found and some member cannot be queried, the response is 503 `job-not-known`.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -1737,17 +1864,20 @@ paths:
   /queues/{name}/lease:
     post:
       operationId: leaseJobs
-      summary: Wait for jobs, and take them for a time
-      description: >-
-        Jobs go out in the order in which they became due, to the worker that has waited longest. A
-        lease that ends without an acknowledgement is a failed attempt. A response ends early with
-        the job that brings its payloads to 2 MiB.
+      summary: Wait for jobs and lease them
+      description: |
+        Jobs are leased in the order in which they became due. The nodes take turns, and each serves
+        the worker that has waited longest. A response ends early once its payloads reach 2 MiB.
+        Workers need the permissions `send` and `read`.
+
+        A lease that expires without an acknowledgement counts as a failed attempt, but its token
+        can still be used until another worker gets the job.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
         - name: limit
           in: query
-          description: The most jobs in the response.
+          description: The maximum number of jobs to return.
           schema: { type: integer, minimum: 1, maximum: 1000, default: 1 }
         - name: wait
           in: query
@@ -1757,7 +1887,7 @@ paths:
         - $ref: '#/components/parameters/JobWorker'
       responses:
         '200':
-          description: The jobs; empty if the wait has ended.
+          description: The jobs. The list is empty if the wait has expired.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/LeasedJobs' }
@@ -1782,9 +1912,10 @@ paths:
   /queues/{name}/ack:
     post:
       operationId: acknowledgeJobs
-      summary: Finish jobs
+      summary: Acknowledge finished jobs
       description: >-
-        A job is finished also if its lease has ended; `expired` then lists the token.
+        A job is finished even if its lease is over; `expired` then lists its token. The request is
+        safe to retry, and `expired` does not list a job that was already finished.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -1812,9 +1943,10 @@ paths:
   /queues/{name}/extend:
     post:
       operationId: extendLeases
-      summary: Keep jobs for longer
+      summary: Extend the leases of jobs
       description: >-
-        Each lease lasts for `lease` from now on. Nothing changes for the tokens in `expired`.
+        Each lease now expires after `lease`, counted from this request. The tokens listed in
+        `expired` are not affected.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -1845,20 +1977,22 @@ paths:
   /queues/{name}/release:
     post:
       operationId: releaseJobs
-      summary: End attempts as failed
+      summary: Release jobs after a failed attempt
       description: >-
-        Each job pauses, or becomes a dead letter after its last attempt. Nothing changes for the
-        tokens in `expired`. With `"retry":false`, a first holder of 0.5.0 causes 409 `holder-outdated`.
+        Each job is retried after a back-off, or becomes a dead letter if this was its last attempt.
+        The tokens listed in `expired` are not affected.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
         - name: delay
           in: query
-          description: The pause, in place of the one that the job's `backoff` gives.
+          description: The delay before the retry. It overrides the job's `backoff`.
           schema: { $ref: '#/components/schemas/JobDelay' }
         - name: begun
           in: query
-          description: With false, the jobs wait again at once, and no attempt is counted. Not with `delay`, `error` or `retry`.
+          description: >-
+            If false, the jobs return to the queue immediately, and no attempt is counted. It cannot
+            then be combined with `delay`, `error` or `retry`.
           schema: { type: boolean, default: true }
       requestBody:
         required: true
@@ -1885,10 +2019,11 @@ paths:
   /queues/{name}/dead:
     get:
       operationId: listDeadJobs
-      summary: 'Dead letters: jobs that are out of attempts or time'
+      summary: 'Dead letters: jobs that have run out of attempts or time'
       description: >-
-        They stay until they are retried or discarded, and count towards the queue's limit. To
-        continue, set `after` to the last `id`.
+        Dead letters stay until they are retried or discarded, and count towards the queue's limit.
+        For the next page, set `after` to the last `id`. The permission `read` is enough to see
+        their payloads.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -1898,7 +2033,7 @@ paths:
           schema: { $ref: '#/components/schemas/JobId' }
         - name: limit
           in: query
-          description: The most dead letters in the response.
+          description: The maximum number of dead letters to return.
           schema: { type: integer, minimum: 1, maximum: 1000, default: 100 }
       responses:
         '200':
@@ -1916,9 +2051,10 @@ paths:
   /queues/{name}/retry:
     post:
       operationId: retryDeadJobs
-      summary: Run dead letters again
+      summary: Retry dead letters
       description: >-
-        The jobs get all their attempts and their `ttl` again. It needs the permission `operate`.
+        The jobs get a full set of attempts, and their `ttl` starts again. Requires the permission
+        `operate`.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -1930,7 +2066,7 @@ paths:
             example: { all: true }
       responses:
         '200':
-          description: What was done.
+          description: The result.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/DeadJobsResult' }
@@ -1947,8 +2083,7 @@ paths:
     post:
       operationId: discardDeadJobs
       summary: Delete dead letters of a queue
-      description: >-
-        The jobs cannot be brought back. It needs the permission `operate`.
+      description: This cannot be undone. Requires the permission `operate`.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -1960,7 +2095,7 @@ paths:
             example: { all: true }
       responses:
         '200':
-          description: What was done.
+          description: The result.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/DeadJobsResult' }
@@ -1978,8 +2113,8 @@ paths:
       operationId: cancelJobs
       summary: Delete jobs in any state
       description: >-
-        The worker of a running job learns that when it extends its lease. It needs the permission
-        `operate`.
+        If a job is running, its worker finds out when it next extends the lease. Requires the
+        permission `operate`.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -1991,7 +2126,7 @@ paths:
             example: { ids: [1f0c9a5e3b7d42a80000000001c4e1d2] }
       responses:
         '200':
-          description: What was done.
+          description: The result.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/SteeredJobs' }
@@ -2007,8 +2142,7 @@ paths:
     post:
       operationId: runJobs
       summary: Make delayed jobs due now
-      description: >-
-        This also ends the pause after a failure. It needs the permission `operate`.
+      description: This also skips the back-off after a failure. Requires the permission `operate`.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -2020,7 +2154,7 @@ paths:
             example: { ids: [1f0c9a5e3b7d42a80000000001c4e1d2] }
       responses:
         '200':
-          description: What was done.
+          description: The result.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/SteeredJobs' }
@@ -2035,10 +2169,10 @@ paths:
   /queues/{name}/free:
     post:
       operationId: freeJobs
-      summary: End the leases of running jobs
+      summary: Revoke the leases of running jobs
       description: >-
-        That is a failed attempt without a back-off; a worker that lives goes on with its job. It
-        needs the permission `operate`.
+        This counts as a failed attempt, without a back-off. A worker that is still alive continues
+        to run its job. Requires the permission `operate`.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -2050,14 +2184,13 @@ paths:
             example: { ids: [1f0c9a5e3b7d42a80000000001c4e1d2] }
       responses:
         '200':
-          description: What was done.
+          description: The result.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/SteeredJobs' }
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/NoHolder' }
@@ -2067,10 +2200,13 @@ paths:
     post:
       operationId: purgeQueue
       summary: Delete the jobs of a queue
-      description: >-
-        Dead letters, damaged jobs and settings stay, and so do jobs that are added after the `cutoff`. A holder that is away
-        deletes its copies on its return. It needs the permission `operate`, which a token for a queue
-        does not give.
+      description: |
+        Dead letters, damaged jobs and settings are kept, and so are jobs added after the `cutoff`.
+        A holder that is down deletes its copies when it returns. Requires the permission `operate`,
+        which a token for a queue does not grant.
+
+        A job that is added within 50 ms after the `cutoff` may be deleted too. While the response
+        has `"more":true`, repeat the request at the same node with its `cutoff`.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -2082,14 +2218,13 @@ paths:
             example: { states: [delayed] }
       responses:
         '200':
-          description: What was done.
+          description: The result.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/PurgedJobs' }
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/NoHolder' }
@@ -2100,29 +2235,31 @@ paths:
       operationId: getQueueSettings
       summary: The settings of a queue
       description: >-
-        A queue needs none.
+        All settings are optional. The queue's two holders store them. While both are unreachable,
+        other members may use the defaults and ignore a pause, and this request may return 503 until
+        a holder returns or is forgotten.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
       responses:
         '200':
-          description: The settings that are made.
+          description: The settings that have been set.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/QueueSettings' }
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/NoHolder' }
         default: { $ref: '#/components/responses/Problem' }
     patch:
       operationId: changeQueueSettings
-      summary: Change settings of a queue, or pause it
+      summary: Change a queue's settings, or pause it
       description: >-
-        Null removes a setting. The defaults for jobs hold for those that are added from now on. It needs
-        the permission `operate`.
+        Null removes a setting. New defaults for jobs apply to the jobs that are added from now on.
+        Requires the permission `operate`. While both holders of the queue are unreachable, it may
+        return 503, as `GET` does.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -2141,7 +2278,6 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/NoHolder' }
@@ -2151,7 +2287,7 @@ paths:
       operationId: deleteQueueSettings
       summary: Remove all settings of a queue
       description: >-
-        This also ends a pause. The jobs stay. It needs the permission `operate`.
+        This also resumes a paused queue. The jobs are kept. Requires the permission `operate`.
       tags: [queues]
       parameters:
         - $ref: '#/components/parameters/QueueName'
@@ -2164,7 +2300,6 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/HolderOutdated' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '503': { $ref: '#/components/responses/NoHolder' }
         '507': { $ref: '#/components/responses/TooManyQueues' }
@@ -2175,17 +2310,17 @@ paths:
       operationId: drainJobs
       summary: Hand this node's jobs over to other members
       description: >-
-        The node holds no queue until `POST /jobs/resume` or a restart. It responds when nothing
-        more can be handed over, or after `timeout`. It needs the permission `operate`.
+        The node stops holding queues until `POST /jobs/resume` or a restart. It responds when
+        nothing more can be handed over, or after `timeout`. Requires the permission `operate`.
       tags: [queues]
       parameters:
         - name: timeout
           in: query
-          description: The longest time until the response. The default is `30s`.
+          description: How long to wait before responding. The default is `30s`.
           schema: { $ref: '#/components/schemas/SendTimeout' }
       responses:
         '200':
-          description: What is left on this node.
+          description: The jobs that remain on this node.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Holding' }
@@ -2202,8 +2337,7 @@ paths:
     post:
       operationId: resumeJobs
       summary: Hold queues again after a drain
-      description: >-
-        It needs the permission `operate`.
+      description: Requires the permission `operate`.
       tags: [queues]
       responses:
         '200':
@@ -2221,18 +2355,19 @@ paths:
         default: { $ref: '#/components/responses/Problem' }
 
   /backup:
-    get:
+    post:
       operationId: downloadBackup
       summary: Back up the node's data while it runs
       description: |
-        A SQLite database with everything in the data directory (`--data-dir`) at one moment. To
-        restore it, save it as `journal.sqlite` in an empty data directory and start a node there.
-        This needs the permission `operate`, because the backup contains every message.
+        Returns a SQLite database with a consistent snapshot of the node's journal (`--data-dir`).
+        It includes neither the keyring nor the announced hostnames; a gateway recovers those
+        hostnames from the cluster. To restore it, save it as `journal.sqlite` in an empty data
+        directory and start a node there. Requires the permission `operate`, because the backup
+        contains every message.
 
-        A node makes one backup at a time, and needs as much free disk space as its data takes,
-        plus 8 to 64 MiB.
-        `Content-Length` tells whether the copy is complete. The backup is cancelled after an hour,
-        or if too much is written meanwhile.
+        A node makes one backup at a time, and needs free disk space equal to the size of its data,
+        plus 8 to 64 MiB. Use `Content-Length` to check that your copy is complete. The backup is
+        cancelled after an hour, or if too much is written while it runs.
       tags: [node]
       responses:
         '200':
@@ -2262,43 +2397,47 @@ paths:
       operationId: watchEvents
       summary: Stream events (server-sent events)
       description: |
-        A stream of `text/event-stream` (HTML Living Standard) that does not end. `event:` is the
-        type, `data:` is JSON, and `id:` is a number that grows by one with each event, whatever the
-        filter. The type names the charset, UTF-8. The JSON escapes every character that a reader
-        may take for the end of a line, also U+0085, U+2028 and U+2029.
+        An endless `text/event-stream` (HTML Living Standard), whose content type specifies the
+        charset UTF-8. `event:` is the type, and `data:` is JSON. `id:` is a number that increases
+        by one with each event while the node runs, including events that you filter out. The JSON
+        escapes every character that a client might treat as a line break, including U+0085, U+2028
+        and U+2029.
 
         - `member-join`, `member-update`, `member-suspect`, `member-alive`, `member-dead`,
-          `member-leave`: a `MemberEvent`, in the order in which this node saw them
-        - `receipt`: the new status of a copy of a message that this node has sent with `wait`,
-          after the response. It has the message's `id`, and the `result` as in `GET /send/{id}`
-        - `ping`, `pong`: a `Message` of the ping/pong demo. `message`: any other. A payload above
-          16 KiB is left out; read it from the inbox at `seq`
-        - `user-event`: a `UserEvent`, which a program has sent to all members
-          (`POST /events/{name}`)
-        - `service-update`: a `ServiceEvent`, when an instance appears, changes or is removed
-        - `gap`: a `Gap`, events that this client has asked for, and cannot get any more. The
-          stream continues at its `id`, with the events that are left
+          `member-leave`: a `MemberEvent`, in the order in which this node saw them.
+        - `receipt`: a copy of a message from this node has changed its status after the response.
+          It contains the message's `id`, and the `result` as in `GET /send/{id}`.
+        - `ping`, `pong`: a `Message` of the ping/pong demo. `message`: any other message. A payload
+          above 16 KiB is omitted; read it from the inbox at `seq`.
+        - `user-event`: a `UserEvent`, which an application has published to all members
+          (`POST /events/{name}`).
+        - `service-update`: a `ServiceEvent`, when an instance appears, changes or is removed.
+        - `gap`: a `Gap`, for requested events that are no longer available. The stream continues
+          from its `id` with the remaining events.
 
-        A `gap` has a reason:
+        A `gap` has one of these reasons:
 
-        - `forgotten`: newer events have replaced them. The node keeps 10,000, at most 16 MiB, each
-          of messages, pings and pongs, receipts, user events, and news of members and services.
-          With `undelivered`, user events may have been lost before they reached this node. Such a
-          gap has a number of its own, and goes to the clients that read `user-event`
-        - `restarted`: the node has restarted since. You have missed no event if your last stream
-          ended with the comment `end of run N`, and this one begins with `follows run N`
-        - `unknown-number`: this node has never used that number, so it does not know whether events
-          are missing
-        - `too-slow`: the client reads too slowly, and the stream ends. Connect again with the `id`
+        - `forgotten`: newer events have replaced them. The node keeps 10,000 events, up to 16 MiB,
+          in each of these groups: messages; pings and pongs; receipts; user events; and changes of
+          members and services. With `undelivered`, user events may have been lost before they
+          reached this node, for example because a member died. Such a gap has its own number, and
+          goes to the clients that read `user-event`.
+        - `restarted`: the node has restarted. You have missed no event if your previous stream
+          ended with the comment `end of run N`, and this one begins with `follows run N`.
+        - `unknown-number`: this node has never used that number, so it cannot tell whether events
+          are missing.
+        - `too-slow`: the client reads too slowly, and the stream closes. Reconnect with the `id`.
 
-        **Resuming.** Save the last `id`, and send it as `Last-Event-ID` or `after`: you then miss
-        no event and get none twice. Without either, the stream begins with the next event. It
-        starts with a block of `retry:` and, unless a gap follows, `id:`. Every 15 s, a comment and
-        an `id:` show how far the stream has come, filtered events included.
+        **Resuming.** Save the last `id`, and send it as `Last-Event-ID` or `after`, so that you
+        neither miss an event nor receive one twice. Without either, the stream begins with the next
+        event. Its first block contains `retry:` and, unless a gap follows, `id:`. Every 15 s, a
+        comment and an `id:` report the stream's position, including filtered events.
 
-        After a restart, numbers behave as those of `/messages`, but are not the same numbers. The
-        node disconnects a client that reads nothing for 30 s. A client that closes its sending side
-        counts as disconnected.
+        After a restart, the numbers jump, like those of `/messages`, but the two sequences are
+        separate. The node disconnects a client that reads nothing for 30 s. A client that closes
+        its sending side counts as disconnected.
+
+        A local user without the permission `read` must limit `types` to member and service events.
       tags: [cluster]
       parameters:
         - name: after
@@ -2321,15 +2460,16 @@ paths:
         - name: name
           in: query
           description: >-
-            Only the user events of this name, and the other events that `types` lists. Repeatable.
+            Only user events with this name, plus any other events that `types` lists. A trailing
+            `*` matches a prefix. Repeatable.
           schema: { type: array, items: { type: string, minLength: 1 } }
           style: form
           explode: true
         - name: Last-Event-ID
           in: header
           description: >-
-            The number of the last event that you have seen; empty if none. Browsers send this
-            header by themselves.
+            The number of the last event that you have seen, or empty if there is none. Browsers
+            send this header automatically.
           schema: { type: string, pattern: '^[0-9]{0,19}$' }
           example: '1795384800000000'
         - $ref: '#/components/parameters/Peek'
@@ -2349,27 +2489,121 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /subscriptions:
+    get:
+      operationId: listSubscriptions
+      summary: List the names that clients of this node subscribe to
+      description: >-
+        Counts the open streams of `/events/{name}`, and those of `/events` that select user events
+        by `name` or `types`.
+      tags: [messages]
+      responses:
+        '200':
+          description: The subscriptions, sorted by name.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [subscriptions]
+                properties:
+                  subscriptions:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, subscribers]
+                      properties:
+                        name: { type: string, description: 'A name, or a prefix with `*`.' }
+                        subscribers: { type: integer }
+              example: { subscriptions: [{ name: 'cache.*', subscribers: 2 }] }
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /events/{name}:
+    get:
+      operationId: subscribe
+      summary: Subscribe to events by name or prefix (server-sent events)
+      description: |
+        An endless `text/event-stream`. User events have no type, so an `EventSource` passes them to
+        `onmessage`; their `data:` is a `UserEvent`. The only other type is `gap`, with a `Gap`. It
+        means that you may have missed events, and should rebuild your state.
+
+        Without `Last-Event-ID`, the stream begins with the gap `new`. With an id from this node, it
+        resumes after that event. With any other id, it begins with the gap `unknown-number`, and
+        only new events follow. The other reasons, the charset and the limits are the same as for
+        `GET /events`.
+      tags: [messages]
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: An event name, or a prefix followed by `*`.
+          schema:
+            type: string
+            minLength: 1
+            maxLength: 255
+            pattern: '^(?!_serf_)[^*\x00-\x1F\x7F]*\*?$'
+          example: deploy
+        - name: Last-Event-ID
+          in: header
+          description: >-
+            The `id:` of the last event that you have seen. Client libraries send it automatically.
+          schema: { type: string }
+          example: 116kaks-1795384800000042
+      responses:
+        '200':
+          description: The stream.
+          content:
+            text/event-stream:
+              schema:
+                type: object
+                required: [id, data]
+                properties:
+                  event: { type: string }
+                  id: { type: string }
+                  data: { type: string }
+                  retry: { type: integer }
+              example:
+                id: 116kaks-1795384800000043
+                data: '{"at":"2026-11-22T22:00:01.250Z","name":"cache.drop","from":"web1","bytes":2,"text":"17","base64":"MTc="}'
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        default: { $ref: '#/components/responses/Problem' }
     post:
       operationId: sendEvent
-      summary: Send an event to all members
+      summary: Publish an event to all members
       description: |
-        An event has a name and a payload. The body is the payload, whatever its type. Every member
-        gets the event once, as a `user-event` of `/events`, this node included.
+        An event has a name and a payload. The body is the payload, regardless of its content type.
+        Every member, including this node, receives the event once and passes it to the subscribers
+        of that name. It also appears in `/events` as a `user-event`.
 
-        In a Serf cluster (`pingd --serf`), this is a Serf event, so Serf's agents get it too. Name
-        and payload then have about 480 bytes together. In other clusters, it goes to all pingd
-        nodes with lanes, and the payload may have 16 KiB. A member that is away gets it when it
-        comes back, or else its clients get a `gap` (docs/api/guarantees.md).
+        In a Serf cluster (`pingd --serf`), this is a Serf event, so Serf agents receive it too. The
+        name and payload are then limited to about 480 bytes together, and the request waits up to
+        8 s if gossip has a backlog. While 256 events are waiting to be gossiped, further ones wait
+        or return 429. A member that is new or was down receives roughly the cluster's newest 512
+        events. A node that restarts without `--data-dir` receives only later events, and its
+        subscribers receive a `gap`.
 
-        In a Serf cluster, the response waits up to 8 s while gossip is behind.
+        In other clusters, the event goes to all pingd nodes with lanes, and the payload is limited
+        to 16 KiB. Each sender's events arrive in order. A member that was down receives the events
+        that it missed from each sender's newest 4,096, unless the sender has stopped; otherwise its
+        clients receive a `gap` (see `docs/operate/failures.md`). A new member receives only later
+        events. A node that is cut off continues to accept events, and delivers them when it
+        reconnects.
+
+        In the last moment of a stop, the node returns 503 `shutting-down`, so that no local
+        subscriber misses an accepted event.
       tags: [messages]
       parameters:
         - { $ref: '#/components/parameters/EventName' }
         - name: coalesce
           in: query
           description: >-
-            Whether only the newest event with this name matters. The handlers of Serf's agents then
+            Whether only the newest event with this name matters. The handlers of Serf agents then
             skip older ones.
           schema: { type: boolean }
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -2416,20 +2650,21 @@ paths:
   /queries/{name}:
     post:
       operationId: askQuery
-      summary: Ask all members and collect their answers
+      summary: Query all members and collect their answers
       description: |
-        A query has a name and a payload. The body is the payload, whatever its type. Programs
-        beside the members answer it (`/queries/next`), this node's included. In a Serf cluster, the
-        handlers of Serf's agents answer too. The query ends when all have answered, or after
-        `timeout`. `silent` names the members that did not answer.
+        A query has a name and a payload. The body is the payload, regardless of its content type.
+        The applications at each member, including this node, answer it through `/queries/next`. In
+        a Serf cluster, the handlers of Serf agents answer too. The query completes when all members
+        have answered, or after `timeout`. `silent` lists the members that did not answer.
 
-        With `Accept: application/x-ndjson`, each answer is a line of its own, as soon as it
-        arrives. The last line is `{"silent":[…]}`. If it is missing, the stream was interrupted.
-        Charset and escapes are those of `GET /events`.
+        With `Accept: application/x-ndjson`, each answer is streamed as one line as soon as it
+        arrives. The last line is `{"silent":[…]}`; if it is missing, the stream was interrupted.
+        The charset and escaping are the same as for `GET /events`.
 
-        In a Serf cluster, payload and filters have about 900 bytes together, and an answer about
-        980. In other clusters, the pingd nodes with lanes are asked. An answer may have 1 MiB, and
-        all answers together 16 MiB. The name `next` is not possible.
+        In a Serf cluster, the payload and filters are limited to about 900 bytes together, and an
+        answer to about 980. In other clusters, the query goes to the pingd nodes with lanes. Each
+        answer is then limited to 1 MiB, and all answers together to 16 MiB. A query cannot be named
+        `next`.
       tags: [messages]
       parameters:
         - name: name
@@ -2446,7 +2681,7 @@ paths:
           example: load
         - name: to
           in: query
-          description: Ask this member. Repeatable. By default, all members are asked.
+          description: Query this member. Repeatable. By default, all members are queried.
           schema: { type: array, items: { type: string, minLength: 1 } }
           style: form
           explode: true
@@ -2454,8 +2689,8 @@ paths:
         - name: meta
           in: query
           description: >-
-            Ask only members with this tag: `meta=role=db`, or `meta.role=db`. If repeated, a member
-            must have all of them.
+            Query only members with this tag: `meta=role=db`, or `meta.role=db`. If repeated, a
+            member must have all of them.
           schema: { type: array, items: { type: string, pattern: '^[^=]+=' } }
           style: form
           explode: true
@@ -2465,7 +2700,8 @@ paths:
           in: query
           description: >-
             How long to wait for answers, from `1ms` to `60s`. The default is `10s`. In a Serf
-            cluster it depends on the size, like Serf's own: `3200ms` for up to 9 members.
+            cluster, the default depends on the cluster's size, as in Serf: `3200ms` for up to 9
+            members.
           schema:
             type: string
             pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$'
@@ -2473,8 +2709,8 @@ paths:
         - name: relay
           in: query
           description: >-
-            In a Serf cluster: the number of other members through which each answer is also sent,
-            in case a packet is lost.
+            In a Serf cluster, the number of other members that also relay each answer, in case a
+            packet is lost.
           schema: { type: integer, minimum: 0, maximum: 8, default: 0 }
       requestBody:
         description: The payload.
@@ -2534,7 +2770,7 @@ paths:
         '413': { $ref: '#/components/responses/TooLongForAll' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429':
-          description: '`overloaded`: 64 queries of this node are in progress.'
+          description: '`overloaded`: this node already has 64 queries in progress.'
           headers:
             Retry-After: { $ref: '#/components/headers/RetryAfter' }
           content:
@@ -2555,16 +2791,17 @@ paths:
       operationId: takeQuery
       summary: Get the next query for this node's application
       description: |
-        Leases the oldest query that no program has. Answer it with `/queries/{id}/answer` before
-        `leaseUntil`; otherwise the next program gets it, three times at most.
+        Leases the oldest query that no other client holds. Answer it with `/queries/{id}/answer`
+        before `leaseUntil`. Otherwise it goes to the next client, and is leased at most three
+        times.
 
-        Queries wait for a program if one polls for their name, and for 30 s after that poll's
-        `wait` ends. Other queries are not answered. `HEAD` leases nothing.
+        The node keeps queries for an application while it polls for their name, and for 30 s after
+        that poll's `wait` expires. Other queries are not answered. `HEAD` leases nothing.
       tags: [messages]
       parameters:
         - name: names
           in: query
-          description: Names of queries, separated by commas. By default, all queries.
+          description: A comma-separated list of query names. By default, all queries.
           schema: { type: string, minLength: 1 }
           example: load,uptime
         - name: wait
@@ -2602,7 +2839,7 @@ paths:
         '403': { $ref: '#/components/responses/ForeignOrigin' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429':
-          description: '`busy`: programs are asking for too many different queries.'
+          description: '`busy`: clients are polling for too many different queries.'
           headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
           content:
             application/problem+json:
@@ -2614,8 +2851,9 @@ paths:
       operationId: answerQuery
       summary: Answer a query
       description: >-
-        The body is the answer. With `status=failed`, the body is an error message for the asker, in
-        UTF-8, and its first 4 KiB are shown. Members of a Serf cluster do not get that message.
+        The body is the answer. With `status=failed`, the body is an error message in UTF-8, and the
+        sender of the query sees its first 4 KiB. Members of a Serf cluster do not receive that
+        message.
       tags: [messages]
       parameters:
         - name: id
@@ -2626,7 +2864,7 @@ paths:
           example: 8f14e45fceea167a5a36dedd4bea2543
         - { name: status, in: query, schema: { type: string, enum: [ok, failed], default: ok } }
       requestBody:
-        description: At most as many bytes as the query's `limit`.
+        description: Limited to the query's `limit`, in bytes.
         content:
           application/octet-stream:
             schema: { type: string, format: binary }
@@ -2651,8 +2889,8 @@ paths:
                 retryable: false
         '409':
           description: >-
-            The lease has ended (`lease-over`), the query already has an answer
-            (`already-answered`), or its time is over (`call-over`).
+            The lease has expired (`lease-over`), the query already has an answer
+            (`already-answered`), or the query has timed out (`call-over`).
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -2681,25 +2919,32 @@ paths:
   /rpc/{member}/{method}:
     post:
       operationId: callMethod
-      summary: Call a method of a member
+      summary: Call a method on a member
       description: |
-        The body is the call, whatever its type, and the body of the response is the reply. `ping`,
-        `echo` and `self` are methods of every node with lanes, this one included. `self` returns
-        the member's own `/self`, without `permissions`. The application beside the member serves
-        all other methods with `/rpc/next`. The method name `reply` is not possible.
+        The request body is passed to the method, regardless of its content type, and the response
+        body is the reply. `ping`, `echo` and `self` are built into every node with lanes, including
+        this one. `ping` replies with an empty body, and `echo` with the request body. `self`
+        returns the member's own `/self`, without `permissions`; the permission `send` is enough to
+        call it. The member's application serves all other methods through `/rpc/next`. A method
+        cannot be named `reply`.
 
-        Methods that begin with `pingd.` are reserved for nodes, and get 403 `not-permitted`. Only
-        `pingd.read` and `pingd.view` are open, with the permission `read`, and `pingd.forget` and
-        `pingd.keys`, with `operate`.
+        Methods that begin with `pingd.` are reserved for nodes, and return 403 `not-permitted`. The
+        exceptions are `pingd.read` and `pingd.view`, which require the permission `read`, and
+        `pingd.forget` and `pingd.keys`, which require `operate`.
 
         `timeout` covers the whole call. If the client disconnects, the call is cancelled. A call is
-        sent once. After `deadline`, `call-lost` or `node-unresponsive`, it may have been carried
-        out or not.
+        sent only once, and is not retried at another member. After `deadline`, `call-lost` or
+        `node-unresponsive`, it may or may not have been executed. It was not executed after
+        `unknown-member`, `unknown-method`, `member-not-alive`, `body-too-large`,
+        `payload-too-large`, `busy`, `no-lane`, `unreachable`, `shutting-down` or
+        `members-not-known`.
       tags: [messages]
       parameters:
         - name: member
           in: path
           required: true
+          description: >-
+            A member's name, or `*` to let the parameters choose a member, by default the nearest.
           schema: { type: string, minLength: 1, pattern: '^[^\x00-\x1F\x7F]+$' }
           example: node2
         - name: method
@@ -2720,7 +2965,8 @@ paths:
           schema: { type: integer, const: 1 }
         - name: owner
           in: query
-          description: Call the owner of this key, as in `/owner`. Use it with `*`, and not with `near`.
+          description: >-
+            Call the owner of this key, as in `/owner`. Use it with `*`, and not with `near`.
           schema: { type: string, minLength: 1 }
         - $ref: '#/components/parameters/ChosenService'
         - $ref: '#/components/parameters/ChosenTags'
@@ -2733,8 +2979,9 @@ paths:
       responses:
         '200':
           description: >-
-            The reply, at most 1 MiB. If the path has `*`, the header `Pingd-Member` names the member.
-            `Pingd-Detour` names the third member if the reply has come through one.
+            The reply, at most 1 MiB. If the path contains `*`, the header `Pingd-Member` identifies
+            the chosen member. If the reply was relayed through a third member, `Pingd-Detour`
+            identifies that member.
           content:
             application/octet-stream:
               schema: { type: string, format: binary }
@@ -2745,8 +2992,8 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '404':
           description: >-
-            `unknown-member`: there is no such member. `unknown-method`: no program there serves the
-            method.
+            `unknown-member`: there is no such member. `unknown-method`: no application at that
+            member serves the method.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -2796,7 +3043,8 @@ paths:
                 retryable: true
         '502':
           description: |
-            - `application-failed`: the application reports an error, and `detail` has its message
+            - `application-failed`: the application reported an error, and `detail` contains its
+              message
             - `no-lane`: the member does not support calls
             - `unreachable`: the member could not be reached
             - `call-lost`: the member restarted, is dead, or cancelled the call
@@ -2812,7 +3060,7 @@ paths:
                 retryable: false
         '503': { $ref: '#/components/responses/NodeUnavailable' }
         '504':
-          description: No reply came in time. The call may have been carried out.
+          description: No reply arrived in time. The call may have been executed.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -2820,7 +3068,7 @@ paths:
                 type: about:blank
                 title: Gateway Timeout
                 status: 504
-                detail: '"node2" did not answer in time; the call may have been carried out.'
+                detail: '"node2" did not respond in time; the call may have been carried out.'
                 code: deadline
                 retryable: false
         default: { $ref: '#/components/responses/Problem' }
@@ -2830,18 +3078,19 @@ paths:
       operationId: takeCall
       summary: Get the next call for this node's application
       description: |
-        Leases the oldest call that no program has. Reply with `/rpc/{id}/reply` before
-        `leaseUntil`; otherwise the next program gets the call, with another id. After three leases,
-        the caller gets `application-failed`. So a call may be carried out more than once if its
-        lease is too short.
+        Leases the oldest call that no other client holds. Reply with `/rpc/{id}/reply` before
+        `leaseUntil`. Otherwise the call goes to the next client, with a new id, so it can be
+        executed more than once if the lease is too short. After three leases, the caller receives
+        `application-failed`.
 
-        A method is available while a program polls for it, and for 30 s after that poll's `wait`
-        ends. Calls of other methods get `unknown-method`. `HEAD` leases nothing.
+        A method is available while an application polls for it, and for 30 s after that poll's
+        `wait` expires. Calls to other methods return `unknown-method`, except during a node's first
+        7 s, when they wait for a worker. `HEAD` leases nothing.
       tags: [messages]
       parameters:
         - name: methods
           in: query
-          description: Names of methods, separated by commas. By default, calls of all methods.
+          description: A comma-separated list of method names. By default, all methods.
           schema: { type: string, minLength: 1 }
           example: add,multiply
         - name: wait
@@ -2878,7 +3127,7 @@ paths:
         '403': { $ref: '#/components/responses/ForeignOrigin' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429':
-          description: '`busy`: programs are asking for too many different methods.'
+          description: '`busy`: clients are polling for too many different methods.'
           headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
           content:
             application/problem+json:
@@ -2897,8 +3146,8 @@ paths:
       operationId: answerCall
       summary: Reply to a call
       description: >-
-        The body is the reply. With `status=failed`, the body is an error message for the caller, in
-        UTF-8, and its first 4 KiB are shown.
+        The body is the reply. With `status=failed`, the body is an error message in UTF-8, and the
+        caller sees its first 4 KiB.
       tags: [messages]
       parameters:
         - name: id
@@ -2909,7 +3158,7 @@ paths:
           example: 8f14e45fceea167a5a36dedd4bea2543
         - name: status
           in: query
-          description: Whether the application carried out the call.
+          description: Whether the application executed the call successfully.
           schema: { type: string, enum: [ok, failed], default: ok }
       requestBody:
         description: At most 1 MiB, of any type.
@@ -2937,7 +3186,7 @@ paths:
                 retryable: false
         '409':
           description: >-
-            The lease has ended (`lease-over`), the call already has a reply (`already-answered`),
+            The lease has expired (`lease-over`), the call already has a reply (`already-answered`),
             or the caller has stopped waiting (`call-over`).
           content:
             application/problem+json:
@@ -2966,18 +3215,18 @@ paths:
   /probes:
     get:
       operationId: listProbes
-      summary: Round trips of this node's latest probes
+      summary: Round-trip times of this node's latest probes
       description: |
-        The latest probe of each member, in the order in which they ended. A node probes one member
-        in each probe interval, so in a cluster of n members a value is up to n intervals old; `at`
-        has its time.
+        Lists the latest probe of each member, in order of completion. A node probes one member per
+        probe interval, so in a cluster of n members a value can be n intervals old; `at` gives its
+        time.
 
-        `rttMs` is the time from the ping to its ack. It is missing if no ack came directly and
-        within the probe's timeout, which alone does not make a member suspect. Probes do not change
+        `rttMs` is the time from the ping to its ack. It is absent if no direct ack arrived within
+        the probe's timeout, which by itself does not make a member suspect. Probes do not change
         the version of the member list.
 
-        Numbers grow by one with each probe, and are higher after a restart. To continue, set
-        `after` to `last`.
+        Numbers increase by one with each probe, and jump ahead after a restart. To fetch only newer
+        probes, set `after` to `last`.
       tags: [cluster]
       parameters:
         - name: after
@@ -3008,11 +3257,11 @@ paths:
   /coordinates:
     get:
       operationId: listCoordinates
-      summary: Round trips from this node to the members
+      summary: Round-trip times from this node to the members
       description: >-
         In a Serf cluster, each member that this node has probed has a network coordinate, from
-        which the distance to any other member is estimated. In other clusters, the list has the
-        median of this node's last three round trips to each member.
+        which its latency to any other member is estimated. In other clusters, the list gives the
+        median of this node's last three round-trip times to each member.
       tags: [cluster]
       responses:
         '200':
@@ -3035,10 +3284,10 @@ paths:
   /rtt:
     get:
       operationId: getRoundTrip
-      summary: The round trip between two members
+      summary: The round-trip time between two members
       description: >-
-        In a Serf cluster, this is an estimate from their coordinates, like that of `serf rtt`. In
-        other clusters, it was measured by this node, or by one of the two if it is a pingd node.
+        In a Serf cluster, this is estimated from their coordinates, as in `serf rtt`. In other
+        clusters, it is measured by this node, or by one of the two members if that is a pingd node.
       tags: [cluster]
       parameters:
         - name: to
@@ -3053,7 +3302,7 @@ paths:
           schema: { type: string, minLength: 1 }
       responses:
         '200':
-          description: The round trip.
+          description: The round-trip time.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/RoundTrip' }
@@ -3068,8 +3317,8 @@ paths:
         '403': { $ref: '#/components/responses/ForeignOrigin' }
         '404':
           description: >-
-            `unknown-member`: no member has that name. `no-round-trip`: the distance is not known
-            yet.
+            `unknown-member`: no member has that name. `no-round-trip`: the round-trip time is not
+            known yet.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -3090,48 +3339,53 @@ paths:
   /traffic:
     get:
       operationId: getTraffic
-      summary: Rate, errors and response times of sites, services and instances
+      summary: Request rate, errors and latency of sites, services and instances
       description: >-
-        The requests and forwarded connections of the last minute, summed over the members that
-        relay them. The node asks up to 128 members for 1 s, and at most once a second. See
-        `docs/operate/requests.md`.
+        Covers the requests and forwarded connections of the last minute, summed over the members
+        that proxy them. The node queries up to 128 members, at most once a second, and waits 1 s
+        for them. See `docs/operate/monitoring.md`.
       tags: [cluster]
       responses:
         '200':
-          description: The figures; services and instances without known requests are left out.
+          description: The statistics. Services and instances without known requests are omitted.
           content:
             application/json:
               schema:
                 type: object
-                required: [services, instances, gateways, notKnown]
+                required: [services, instances, gateways, notKnown, sites, sitesNotKnown, failures]
                 properties:
                   services:
                     type: array
-                    description: What the clients have got.
+                    description: The results as the clients saw them.
                     items: { $ref: '#/components/schemas/TrafficRow' }
                   instances:
                     type: array
-                    description: The attempts, also those that were repeated elsewhere.
+                    description: Every attempt, including those that were retried elsewhere.
                     items: { $ref: '#/components/schemas/TrafficRow' }
                   gateways:
                     type: array
-                    description: The members that have relayed these requests.
+                    description: The members that proxied these requests.
                     items: { type: string }
                   notKnown:
                     type: array
-                    description: The members that may have relayed more.
+                    description: The members that may have proxied more requests.
                     items: { type: string }
                   sites:
                     type: array
-                    description: The published sites, also those without requests.
+                    description: >-
+                      The published sites, including those without requests. A gateway's own
+                      responses count too, such as a redirect to HTTPS. Each gateway reports up to
+                      500 sites.
                     items: { $ref: '#/components/schemas/SiteTraffic' }
                   sitesNotKnown:
                     type: array
-                    description: Further members that may have sites or requests that `sites` lacks.
+                    description: >-
+                      Additional members that may have sites or requests that are missing from
+                      `sites`.
                     items: { type: string }
                   failures:
                     type: array
-                    description: Up to ten of the last hour for each service, the newest first.
+                    description: Up to ten failures per service from the last hour, newest first.
                     items: { $ref: '#/components/schemas/FailedRequest' }
               example:
                 services:
@@ -3153,17 +3407,96 @@ paths:
         '503': { $ref: '#/components/responses/MembersNotKnown' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /requests:
+    get:
+      operationId: listRequests
+      summary: The failed and slow requests of all gateways
+      description: |
+        Each gateway keeps 1,000 such requests in memory. The node queries up to 128 members, and
+        waits 2 s for them. With both `failed` and `slower`, a request is listed if it matches
+        either; with neither, all are listed. Requires the permission `read`. See
+        `docs/operate/monitoring.md`.
+
+        One kind of request (the same service, status, error and order of magnitude of duration)
+        takes at most 100 of a node's entries, and one address or path at most 20 of those. Query
+        strings and client addresses are not stored.
+      tags: [cluster]
+      parameters:
+        - name: failed
+          in: query
+          description: >-
+            List requests that returned 4xx or 5xx, were abandoned, or were redirected in a loop.
+          schema: { type: boolean }
+        - name: slower
+          in: query
+          description: List requests whose response took this long to begin. The minimum is `500ms`.
+          schema: { type: string, minLength: 1 }
+          example: 1s
+        - name: since
+          in: query
+          description: >-
+            Only requests since this time. Give a duration before now, or an RFC 3339 time that is
+            not in the future.
+          schema: { type: string, minLength: 1 }
+          example: 1h
+        - name: limit
+          in: query
+          description: >-
+            The maximum number of requests to return. The oldest requests of the most frequent kind
+            are omitted first.
+          schema: { type: integer, minimum: 1, maximum: 1000, default: 100 }
+      responses:
+        '200':
+          description: The requests.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [requests, complete, notKnown]
+                properties:
+                  requests:
+                    type: array
+                    description: Sorted oldest first.
+                    items: { $ref: '#/components/schemas/LoggedRequest' }
+                  complete:
+                    type: boolean
+                    description: False if other matching requests may have been omitted.
+                  notKnown:
+                    type: array
+                    description: >-
+                      The members that did not report their requests, and the dead gateways.
+                    items: { type: string }
+              example:
+                requests:
+                  - at: '2026-11-22T11:30:07.410Z'
+                    gateway: web1
+                    failed: true
+                    host: shop.example.com
+                    method: POST
+                    path: /orders
+                    status: 500
+                    durationMs: 12.4
+                    repeated: false
+                complete: true
+                notKnown: []
+        '400': { $ref: '#/components/responses/InvalidRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/ForeignOrigin' }
+        '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '503': { $ref: '#/components/responses/MembersNotKnown' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /certificates:
     get:
       operationId: listCertificates
       summary: The certificates of this node's public sites
       description: >-
-        One entry for each host that this node publishes or redirects, if it has a public listener
-        with TLS. See `docs/api/certificates.md`.
+        If this node has a public TLS listener, there is one entry for each hostname that it
+        publishes or redirects. See `docs/proxy/certificates.md`.
       tags: [cluster]
       responses:
         '200':
-          description: The hosts, sorted by name.
+          description: The hostnames, sorted by name.
           content:
             application/json:
               schema:
@@ -3197,22 +3530,23 @@ paths:
   /certificates/{host}/renew:
     post:
       operationId: renewCertificate
-      summary: Order a host's certificate now, with a new key
+      summary: Order a hostname's certificate now, with a new key
       description: >-
-        This gateway orders despite any back-off, and all gateways then serve the result. After a
-        failure they keep trying. In `GET /certificates`, the order has succeeded when
-        `orderedFingerprint` differs from `replaces`, and has failed when there is a `failedBy`.
+        This gateway places the order regardless of any back-off, and all gateways then serve the
+        new certificate. After a failure, they keep retrying. Poll `GET /certificates` for the
+        outcome: the order has succeeded when `orderedFingerprint` differs from `replaces`, and has
+        failed when `failedBy` is set.
       tags: [cluster]
       parameters:
         - name: host
           in: path
           required: true
-          description: A host that this node publishes or redirects.
+          description: A hostname that this node publishes or redirects.
           schema: { type: string, minLength: 1, maxLength: 253, pattern: '^[A-Za-z0-9][A-Za-z0-9.-]*$' }
           example: example.com
       responses:
         '202':
-          description: The order begins.
+          description: The order has started.
           content:
             application/json:
               schema:
@@ -3222,10 +3556,12 @@ paths:
                   host: { type: string }
                   replaces:
                     type: string
-                    description: The `orderedFingerprint` until now. Missing for a first certificate.
+                    description: The previous `orderedFingerprint`. Absent for a first certificate.
                   limits:
                     type: array
-                    description: What the order uses of the CA's limits, and which gateways it does not reach; a sentence each.
+                    description: >-
+                      How the order counts against the CA's rate limits, and which gateways it does
+                      not reach, in one sentence each.
                     items: { type: string }
               example:
                 host: example.com
@@ -3235,12 +3571,12 @@ paths:
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
         '404':
-          description: '`unknown-host`: this node does not publish the host.'
+          description: '`unknown-host`: this node does not publish the hostname.'
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
         '409':
-          description: '`not-ordered`: pingd orders no certificate for the host.'
+          description: '`not-ordered`: pingd does not order certificates for this hostname.'
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -3252,18 +3588,18 @@ paths:
   /samples:
     get:
       operationId: listSamples
-      summary: Measurements of this node for charts
+      summary: This node's recent measurements, for charts
       description: >-
-        The node takes a sample every 10 s, and keeps those of the last 6 hours until it stops. Each
-        figure is a column with one value for each sample, the oldest first. All columns have the
-        same length. Samples are missing for times when the process was paused.
+        The node takes a sample every 10 s, and keeps the last 6 hours until it stops. Each metric
+        is an array with one value per sample, oldest first, and all arrays have the same length.
+        There are no samples for times when the process was paused.
       tags: [node]
       parameters:
         - name: since
           in: query
           description: >-
-            Only samples since then: a duration before now, or a time in RFC 3339 format that is not
-            in the future.
+            Only samples since this time. Give a duration before now, or an RFC 3339 time that is
+            not in the future.
           schema: { type: string, minLength: 1 }
           example: 3h
       responses:
@@ -3301,18 +3637,20 @@ paths:
       operationId: broadcastMessage
       summary: Send a small message to the other members, without waiting
       description: |
-        Each other pingd node that is alive gets the message once, over a lane. Members without
-        lanes get it in a packet, if they are among the few that gossip reaches: by default 4 times
-        the number of digits of the cluster's size. This node does not receive it itself.
+        Every other live pingd node receives the message once, over a lane. Members without lanes
+        receive it in a packet, but only the few that gossip reaches: by default, 4 times the number
+        of digits in the cluster's size. This node does not receive its own broadcast.
 
-        The response comes when the message is queued. To learn who has received it, use
-        `POST /send`. To reach members that are away too, use `POST /events/{name}`.
+        The node responds as soon as the message is queued. If you need to know who received it, use
+        `POST /send`. To also reach members that are down, use `POST /events/{name}`.
       tags: [messages]
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
         required: true
-        description: 'At most about 1,390 bytes: the size of a packet, less label and encryption.'
+        description: >-
+          Limited to about 1,390 bytes: the packet size, minus the overhead of the label and
+          encryption.
         content:
           application/json:
             schema: { $ref: '#/components/schemas/BroadcastRequest' }
@@ -3341,7 +3679,7 @@ paths:
         '413':
           description: >-
             `payload-too-large`: the payload does not fit into one gossip packet. `body-too-large`:
-            the body is too large. `limit` is the number of bytes that fit.
+            the body is too large. `limit` is the maximum size in bytes.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -3386,29 +3724,80 @@ paths:
         in: path
         required: true
         description: >-
-          One segment of the path. The API accepts any number of segments: write slashes as they
-          are, such as `/proxy/node2/static/index.html`. OpenAPI cannot describe that. Generated
-          clients escape the slashes, and the application then gets `%2F`.
+          The path at the application. It can have any number of segments, with unescaped slashes,
+          as in `/proxy/node2/static/index.html`. OpenAPI cannot describe that, so generated clients
+          escape the slashes, and the application then receives `%2F`.
         schema: { type: string }
         example: index.html
     get:
       operationId: getProxy
-      summary: Relay a request to the application beside a member
+      summary: Proxy a request to a member's application
       description: |
-        Relays any method, path and query to the application that the member's `--upstream` names.
-        The response has the application's status, headers, body and trailers. Bodies are streamed
-        in both directions, and may have any size. `path` may have any number of segments, and is
-        passed on unchanged.
+        Proxies any method, path and query to the application at the member's `--upstream`. The
+        response has the application's status, headers, body and trailers. Bodies are streamed in
+        both directions, and have no size limit. `path` can have any number of segments, and is
+        passed on unchanged. With `Upgrade`, the connection switches to another protocol, such as
+        WebSocket. See `docs/proxy/proxy.md`.
 
-        - A response that has come through a third member names it in `Pingd-Detour`.
-        - Headers of a single connection are removed. `Via`, `Forwarded` and `X-Forwarded-…` are
-          added; those of a client at a public address are removed first. `docs/api/headers.md` lists
-          the other headers and trailers that are removed.
-        - Redirects and cookies in the response lead back through the proxy.
-        - With `Upgrade`, the connection changes to another protocol, such as WebSocket.
-        - `Authorization` is removed if this node uses tokens.
+        **Request headers.** The application receives these:
 
-        See `docs/api/proxy.md`.
+        - `Host` is the application's own address, unless its node has `--proxy-keep-host`.
+          `Origin`, `Referer` and `Destination` are rewritten to match, with `https` if the client
+          or the application uses TLS.
+        - `Forwarded` and the `X-Forwarded-…` headers (`Host`, `Proto`, `Prefix` and `For`) describe
+          the client's request. If the client has a public address, its own are removed first.
+        - `X-Request-Id` is the client's, or a new one.
+        - Each node adds itself to `Via`, so nginx compresses only with `gzip_proxied any`.
+
+        **Removed headers.** Hop-by-hop headers are removed, and so is `Authorization` if this node
+        uses tokens. pingd also removes the following, both here and at public listeners, including
+        spellings with `_` or `.` in place of `-`:
+
+        - Headers about the client: `Forwarded`, `Forwarded-For`, `X-Forwarded`, `X-Forwarded-*`,
+          `X-Original-Forwarded-For`, `X-Real-IP`, `Client-IP`, `X-Client-IP`, `True-Client-IP`,
+          `X-Cluster-Client-IP`, `X-Scheme`, `X-Url-Scheme` and `Front-End-Https`. They are kept if
+          they come from a private address here, or from a `--public-trusted-proxy` at a public
+          listener. A proxy in front must therefore set or remove each of them.
+        - Headers about the path: `X-Original-URL`, `X-Original-URI`, `X-Rewrite-URL`,
+          `X-Script-Name`, and CGI variables such as `SCRIPT_NAME`, `PATH_INFO` and `REMOTE_USER`.
+          They are kept only here, from a private address, and only if the application's node has no
+          `--proxy-path`.
+        - `Proxy`, `Proxy-*` and pingd's internal headers. A public listener also removes all
+          `Pingd-*` and `X-Forwarded-Prefix`.
+        - Trailers that have one of these names, repeat a header, or must be known before the body,
+          such as `Authorization`.
+        - The protocols `h2c`, `h2`, `HTTP` and `TLS` in `Upgrade`, because they could carry
+          unfiltered requests.
+
+        **Response headers.** `Location`, `Content-Location`, `Refresh`, `Service-Worker-Allowed`
+        and the path of each cookie are rewritten to point below `/proxy/{member}/`. Cookies lose
+        their domain, and `Alt-Svc` is removed. Browsers reject a `__Host-` cookie whose path was
+        changed, so use `__Secure-`. If the response was relayed through a third member,
+        `Pingd-Detour` identifies that member.
+
+        **Paths and links.** Links that begin with a slash work only if the application knows its
+        prefix: it must read `X-Forwarded-Prefix`, or have a setting such as Django's
+        `FORCE_SCRIPT_NAME`. Rails and Next.js need `--proxy-keep-host`. If only the client uses
+        TLS, the application must trust `X-Forwarded-Proto`, or its check of `Origin` fails.
+        `--proxy-path` compares whole segments of the normalised path, and the application then
+        receives that path. An ambiguous path, such as one with an escaped slash, then returns 403.
+
+        **Browsers.** A proxied page cannot use this API. A browser that opens it on loopback is
+        redirected to `proxy.localhost` with 307. At the API's own origin, responses have a
+        `sandbox` policy. With `--proxy-listen`, only that listener serves this route, and the
+        applications of all members share its origin, but not their cookies. If the node uses
+        tokens, a browser prompts for a login there: enter any user name, and the token as the
+        password.
+
+        **Limitations.** `CONNECT` is not supported, nor are interim responses other than 100 and
+        101. After an NTLM or Negotiate login, the connection to the application is never reused for
+        another client, so each request needs its own login.
+
+        **Failures.** If the client disconnects or closes its sending side, the request is
+        cancelled. If the application fails during a response, the client sees an incomplete body.
+        After `call-lost`, `bad-upstream-answer`, `broken-answer`, `upstream-timeout` or `timeout`,
+        the application may have executed the request, and `retryable` is true only for idempotent
+        methods. After any other error, the application has not seen the request.
       tags: [messages]
       responses:
         '200': { $ref: '#/components/responses/Relayed' }
@@ -3419,15 +3808,14 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429': { $ref: '#/components/responses/ProxyOverloaded' }
         '431': { $ref: '#/components/responses/Problem' }
-        '501': { $ref: '#/components/responses/ProxyUpgrade' }
         '502': { $ref: '#/components/responses/ProxyUnreachable' }
         '504': { $ref: '#/components/responses/ProxyTimeout' }
         '508': { $ref: '#/components/responses/ProxyLoop' }
         default: { $ref: '#/components/responses/Relayed' }
     post:
       operationId: postProxy
-      summary: Relay a POST to the application beside a member
-      description: See GET. All other methods are relayed too.
+      summary: Proxy a POST to a member's application
+      description: See GET. All other methods are proxied too.
       tags: [messages]
       requestBody:
         description: Any body.
@@ -3443,15 +3831,14 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429': { $ref: '#/components/responses/ProxyOverloaded' }
         '431': { $ref: '#/components/responses/Problem' }
-        '501': { $ref: '#/components/responses/ProxyUpgrade' }
         '502': { $ref: '#/components/responses/ProxyUnreachable' }
         '504': { $ref: '#/components/responses/ProxyTimeout' }
         '508': { $ref: '#/components/responses/ProxyLoop' }
         default: { $ref: '#/components/responses/Relayed' }
     put:
       operationId: putProxy
-      summary: Relay a PUT to the application beside a member
-      description: See GET. All other methods are relayed too.
+      summary: Proxy a PUT to a member's application
+      description: See GET. All other methods are proxied too.
       tags: [messages]
       requestBody:
         description: Any body.
@@ -3467,15 +3854,14 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429': { $ref: '#/components/responses/ProxyOverloaded' }
         '431': { $ref: '#/components/responses/Problem' }
-        '501': { $ref: '#/components/responses/ProxyUpgrade' }
         '502': { $ref: '#/components/responses/ProxyUnreachable' }
         '504': { $ref: '#/components/responses/ProxyTimeout' }
         '508': { $ref: '#/components/responses/ProxyLoop' }
         default: { $ref: '#/components/responses/Relayed' }
     patch:
       operationId: patchProxy
-      summary: Relay a PATCH to the application beside a member
-      description: See GET. All other methods are relayed too.
+      summary: Proxy a PATCH to a member's application
+      description: See GET. All other methods are proxied too.
       tags: [messages]
       requestBody:
         description: Any body.
@@ -3491,15 +3877,14 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429': { $ref: '#/components/responses/ProxyOverloaded' }
         '431': { $ref: '#/components/responses/Problem' }
-        '501': { $ref: '#/components/responses/ProxyUpgrade' }
         '502': { $ref: '#/components/responses/ProxyUnreachable' }
         '504': { $ref: '#/components/responses/ProxyTimeout' }
         '508': { $ref: '#/components/responses/ProxyLoop' }
         default: { $ref: '#/components/responses/Relayed' }
     delete:
       operationId: deleteProxy
-      summary: Relay a DELETE to the application beside a member
-      description: See GET. All other methods are relayed too.
+      summary: Proxy a DELETE to a member's application
+      description: See GET. All other methods are proxied too.
       tags: [messages]
       responses:
         '200': { $ref: '#/components/responses/Relayed' }
@@ -3510,7 +3895,6 @@ paths:
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
         '429': { $ref: '#/components/responses/ProxyOverloaded' }
         '431': { $ref: '#/components/responses/Problem' }
-        '501': { $ref: '#/components/responses/ProxyUpgrade' }
         '502': { $ref: '#/components/responses/ProxyUnreachable' }
         '504': { $ref: '#/components/responses/ProxyTimeout' }
         '508': { $ref: '#/components/responses/ProxyLoop' }
@@ -3521,8 +3905,8 @@ paths:
       operationId: listServices
       summary: The services of the cluster
       description: >-
-        Each service that a member announces (`--service`), with its instances as this node sees
-        them. See `docs/api/services.md`.
+        Lists every service that a member announces (`--service`), with its instances as this node
+        sees them. See `docs/proxy/services.md`.
       tags: [cluster]
       responses:
         '200':
@@ -3536,8 +3920,13 @@ paths:
                   services: { type: array, items: { $ref: '#/components/schemas/Service' } }
                   notKnown:
                     type: array
-                    description: The members whose latest instances are not known; usually missing.
+                    description: The members whose latest instances are not known. Usually absent.
                     items: { type: string }
+                  complete:
+                    type: boolean
+                    description: >-
+                      False if this is a first node that has not reached any address in its join
+                      list, and therefore lists only its own services. Otherwise absent.
               example:
                 services:
                   - name: api
@@ -3559,7 +3948,7 @@ paths:
     get:
       operationId: getService
       summary: One service
-      description: The status is 200 also if no instance is healthy.
+      description: Returns 200 even if no instance is healthy.
       tags: [cluster]
       parameters:
         - $ref: '#/components/parameters/ServiceName'
@@ -3589,16 +3978,18 @@ paths:
   /services/{name}/retire:
     post:
       operationId: retireService
-      summary: Stop missing a service whose instance has crashed or stopped at this node
+      summary: Stop expecting a service, and remove the sites that it announced
       description: >-
-        Ends the findings `instance-expired`, `service-crashing` and `redundancy-lost` of this node
-        for the service. A published site or a forward still expects it.
+        Clears this node's findings `instance-expired`, `service-crashing` and `redundancy-lost` for
+        the service. All gateways stop serving the hostnames that the service announced, except
+        those that an instance still announces. A forward, or a site in a gateway's settings,
+        continues to expect the service.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ServiceName'
       responses:
         '200':
-          description: The node remembers no loss of the service any more.
+          description: The node no longer remembers any lost instance of the service.
           content:
             application/json:
               schema:
@@ -3608,7 +3999,18 @@ paths:
                   service: { type: string }
                   retired:
                     type: boolean
-                    description: False if the node was missing no instance of it.
+                    description: >-
+                      False if the node was not missing any instance of the service, and no site was
+                      removed.
+                  hostnames:
+                    type: array
+                    items: { type: string }
+                    description: The announced hostnames that the service has released.
+                  notKnown:
+                    type: array
+                    items: { type: string }
+                    description: >-
+                      The gateways that did not respond, and may still serve one of the hostnames.
               example: { service: api, retired: true }
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
@@ -3622,23 +4024,34 @@ paths:
       - name: path
         in: path
         required: true
-        description: One segment of the path, or any number, as in `/proxy/{member}/{path}`.
+        description: >-
+          The path at the application, with any number of segments, as in `/proxy/{member}/{path}`.
         schema: { type: string }
         example: index.html
       - name: Pingd-Key
         in: header
-        description: Requests with the same key go to the same instance, as long as it is healthy.
+        description: >-
+          Requests with the same key go to the same instance, as long as it is healthy. All nodes
+          choose the same instance. If the members have equal weights, it is the one at the key's
+          owner.
         schema: { type: string }
         example: user-42
     get:
       operationId: getServiceProxy
-      summary: Relay a request to a healthy instance of a service
+      summary: Proxy a request to a healthy instance of a service
       description: |
-        Like `/proxy/{member}/{path}`. The response names the member in the header `Pingd-Member`.
+        Works like `/proxy/{member}/{path}`. The response header `Pingd-Member` identifies the
+        member.
 
-        A request that did not reach the application goes to another instance. One that may have
-        reached it does so only if its method is safe to repeat, and no response has begun. See
-        `docs/api/services.md`.
+        A request that did not reach the application is retried at another instance. One that may
+        have reached it is retried only if its method is safe to repeat and no response has begun. A
+        request goes to at most five instances, and is retried only while its body fits into a
+        buffer of 1 MiB. If all attempts fail, the response is the error from the last instance, or
+        from an earlier one that may have executed the request. See `docs/proxy/services.md`.
+
+        With `--proxy-listen`, the hostnames `NAME.localhost` and `NAME.DOMAIN` (`--service-domain`)
+        lead to the service without a path prefix. With TLS, the certificate must list each such
+        hostname, because clients do not accept `*.localhost`.
       tags: [messages]
       responses:
         '200': { $ref: '#/components/responses/Relayed' }
@@ -3656,8 +4069,8 @@ paths:
         default: { $ref: '#/components/responses/Relayed' }
     post:
       operationId: postServiceProxy
-      summary: Relay a POST to a healthy instance of a service
-      description: See GET. All other methods are relayed too.
+      summary: Proxy a POST to a healthy instance of a service
+      description: See GET. All other methods are proxied too.
       tags: [messages]
       requestBody:
         description: Any body.
@@ -3680,8 +4093,8 @@ paths:
         default: { $ref: '#/components/responses/Relayed' }
     put:
       operationId: putServiceProxy
-      summary: Relay a PUT to a healthy instance of a service
-      description: See GET. All other methods are relayed too.
+      summary: Proxy a PUT to a healthy instance of a service
+      description: See GET. All other methods are proxied too.
       tags: [messages]
       requestBody:
         description: Any body.
@@ -3704,8 +4117,8 @@ paths:
         default: { $ref: '#/components/responses/Relayed' }
     patch:
       operationId: patchServiceProxy
-      summary: Relay a PATCH to a healthy instance of a service
-      description: See GET. All other methods are relayed too.
+      summary: Proxy a PATCH to a healthy instance of a service
+      description: See GET. All other methods are proxied too.
       tags: [messages]
       requestBody:
         description: Any body.
@@ -3728,8 +4141,8 @@ paths:
         default: { $ref: '#/components/responses/Relayed' }
     delete:
       operationId: deleteServiceProxy
-      summary: Relay a DELETE to a healthy instance of a service
-      description: See GET. All other methods are relayed too.
+      summary: Proxy a DELETE to a healthy instance of a service
+      description: See GET. All other methods are proxied too.
       tags: [messages]
       responses:
         '200': { $ref: '#/components/responses/Relayed' }
@@ -3768,16 +4181,17 @@ paths:
       operationId: registerInstance
       summary: Register an instance at this node, change it, or renew it
       description: >-
-        The addresses must be within `--service-register`, which may limit the service's ports. The
-        instance gets requests once its check has passed. The same request again renews `ttl`.
-        `docs/api/instances.md` has the rules.
+        The addresses must be allowed by `--service-register`, which can also restrict the service's
+        ports. The instance receives requests once it has passed its health check. Repeat the
+        request to renew the `ttl`. A reload or restart removes the registrations that
+        `--service-register` no longer allows. See `docs/proxy/services.md` for the rules.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ServiceName'
         - $ref: '#/components/parameters/InstanceId'
         - name: timeout
           in: query
-          description: How long to wait for `settled`. By default the node responds at once.
+          description: How long to wait for `settled`. By default, the node responds immediately.
           schema: { $ref: '#/components/schemas/SendTimeout' }
           example: 30s
       requestBody:
@@ -3802,8 +4216,8 @@ paths:
       operationId: removeInstance
       summary: Drain and remove a registered instance
       description: >-
-        The response comes when the open requests have ended, or after `timeout`; then `open` is
-        above 0, and those requests go on.
+        The node responds when the open requests have finished, or after `timeout`. In the latter
+        case, `open` is above 0, and those requests continue.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ServiceName'
@@ -3815,12 +4229,15 @@ paths:
           example: 30s
         - name: endStreams
           in: query
-          description: When WebSockets and event streams to a GET are ended. The default is `15s`.
+          description: >-
+            How long to wait before closing WebSockets, and event streams that respond to a GET. The
+            default is `15s`.
           schema: { $ref: '#/components/schemas/StreamTime' }
           example: 15s
         - name: crashed
           in: query
-          description: Whether the application has crashed; the node then reports `instance-expired`.
+          description: >-
+            Whether the application has crashed; the node then reports `instance-expired`.
           schema: { type: boolean }
         - name: expected
           in: query
@@ -3831,14 +4248,15 @@ paths:
         - name: served
           in: query
           description: >-
-            With `false`, `crashed` and `expected` make a loss only if the node has seen the instance
-            healthy. Otherwise a crash counts as a failed start, and a stop does not count.
+            If `false`, `crashed` and `expected` count as a lost instance only if the node has seen
+            the instance healthy. Otherwise a crash counts as a failed start, and a stop is ignored.
           schema: { type: boolean }
         - name: stopping
           in: query
           description: >-
-            Whether the application is about to be stopped although requests are open. A response
-            that has neither a length nor chunks then ends as an error, because it may be cut.
+            Whether the application is about to be stopped while requests are still open. A response
+            that has no length and is not chunked then ends with an error, because it may be
+            truncated.
           schema: { type: boolean }
       responses:
         '200': { $ref: '#/components/responses/InstanceDetails' }
@@ -3854,11 +4272,11 @@ paths:
   /services/{name}/drain:
     post:
       operationId: drainService
-      summary: Take this node's instances out
+      summary: Take this node's instances out of rotation
       description: >-
-        The instances get no new requests until `resume`, or until the node restarts. The response
-        comes when their open requests have ended, or after `timeout`; then `open` is above 0.
-        Before it responds, the node gossips the change for up to a second.
+        The instances receive no new requests until `resume`, or until the node restarts. The node
+        responds when their open requests have finished, or after `timeout`, in which case `open` is
+        above 0. Before it responds, it gossips the change for up to a second.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ServiceName'
@@ -3870,13 +4288,18 @@ paths:
         - $ref: '#/components/parameters/ChosenInstance'
         - name: persist
           in: query
-          description: Whether the drain outlasts a restart of the node. It needs `--data-dir`.
+          description: Whether the drain survives a restart of the node. Requires `--data-dir`.
           schema: { type: boolean }
         - name: endStreams
           in: query
-          description: >-
-            When WebSockets, event streams to a GET and forwarded TCP connections are ended. By
-            default the connections end at `timeout`, and the others go on.
+          description: |
+            How long to wait before closing WebSockets, event streams that respond to a GET, and
+            forwarded TCP connections. By default, forwarded connections are closed at `timeout`,
+            and the others stay open.
+
+            A WebSocket is closed with the code 1012. An event stream ends normally if its request
+            had `Accept: text/event-stream`, and otherwise with an error. Other upgraded and
+            forwarded connections are reset. A streamed response to a POST is not closed.
           schema: { $ref: '#/components/schemas/StreamTime' }
           example: 15s
       responses:
@@ -3907,17 +4330,17 @@ paths:
   /services/{name}/resume:
     post:
       operationId: resumeService
-      summary: Put this node's instances back
+      summary: Put this node's instances back into rotation
       description: >-
-        The response comes when a check that began after this request has passed, or after `timeout`
-        with the present health. Before it responds, the node gossips the change for up to a second.
-        A replaced instance returns only if it is named, or if the node has no other.
+        The node responds when a health check that started after this request has passed, or after
+        `timeout` with the current health. Before it responds, it gossips the change for up to a
+        second. A replaced instance is resumed only if you specify it, or if the node has no other.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ServiceName'
         - name: timeout
           in: query
-          description: How long to wait for a good check. The default is `30s`.
+          description: How long to wait for a successful health check. The default is `30s`.
           schema: { $ref: '#/components/schemas/SendTimeout' }
           example: 30s
         - $ref: '#/components/parameters/ChosenInstance'
@@ -3984,18 +4407,22 @@ paths:
     get:
       operationId: getStatus
       summary: Problems in the cluster
-      description: >-
-        `promises` says what was seen of the members, sites, services and queues, and `ok` is true
-        only if all of them hold. There is one finding for each member that is dead or suspect, or
-        alive but in trouble, and for everything that is down, full, failing or slow at any member.
-        Each says what happened, since when, why, and what to do. Members with the same trouble
-        share a finding. `docs/operate/findings.md` explains the promises and each code.
-        A node that is too busy answers with what it knew last; `unchecked` then has the age.
+      description: |
+        `promises` reports what was observed about the members, sites, services and queues, and `ok`
+        is true only if all promises hold.
+
+        There is one finding for each member that is dead, suspect, or alive but unhealthy, and for
+        everything that is down, full, failing or slow at any member. Each finding explains what
+        happened, since when, why, and what to do. Members with the same problem share a finding.
+        `docs/reference/findings.md` explains the promises and each code.
+
+        A node that is too busy returns its last known status, and `unchecked` then gives the age of
+        that status.
       tags: [cluster]
       parameters:
         - name: local
           in: query
-          description: Whether to leave out what other members have found.
+          description: Whether to omit the findings of other members.
           schema: { type: boolean }
       responses:
         '200':
@@ -4021,14 +4448,14 @@ paths:
                     member: db-1
                     since: '2026-11-22T10:00:03.120Z'
                     summary: >-
-                      db-1 is dead: port 7946 refuses connections; the program has ended, or a
+                      db-1 is dead: port 7946 refuses connections; the process has exited, or a
                       firewall rejects them.
                     advice: >-
                       If db-1 does not run on 10.0.0.7, read the end of its log and start it; if it
                       runs, open port 7946 in the firewall.
                     evidence:
-                      - A ping over UDP got no answer.
-                      - web2 was asked to ping it, and got no answer either.
+                      - A ping over UDP got no response.
+                      - web2 was asked to ping it, and got no response either.
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
@@ -4039,13 +4466,14 @@ paths:
   /doctor:
     get:
       operationId: examineCluster
-      summary: Problems in the whole cluster, from tests of its links
+      summary: Test the cluster's network links, and report problems
       description: >-
-        Has the pingd members test their links with small and large packets, over UDP and TCP: all
-        pairs of up to 64 members, and a sample of more. Members that are not pingd nodes are only
-        tested by others. It also compares the members' views. There is one finding for each cause,
-        however many links it affects. `silent` lists members that did not answer within `timeout`.
-        A request that comes during a run gets the result of that run.
+        Makes the pingd members test their links with small and large packets, over UDP and TCP.
+        With up to 64 members, all pairs are tested; in a larger cluster, a sample is. Members that
+        are not pingd nodes are only the targets of tests. The members' views of the cluster are
+        compared too. There is one finding for each cause, however many links it affects. `silent`
+        lists the members that did not respond within `timeout`. A request that arrives during a run
+        returns the result of that run.
       tags: [cluster]
       parameters:
         - name: timeout
@@ -4055,7 +4483,7 @@ paths:
           example: 5s
         - name: links
           in: query
-          description: Whether the response has the result of each tested link.
+          description: Whether to include the result of each tested link.
           schema: { type: boolean }
       responses:
         '200':
@@ -4067,19 +4495,19 @@ paths:
               example:
                 ok: false
                 verdict: wrong
-                unchecked: [web3 did not answer the doctor.]
+                unchecked: [web3 did not respond to the doctor.]
                 at: '2026-11-22T10:05:00.000Z'
                 pairsTested: 6
                 pairs: 6
                 asked: 4
                 answered: 3
-                silent: [{ member: web3, reason: It did not answer in time. }]
+                silent: [{ member: web3, reason: It did not respond in time. }]
                 findings:
                   - code: udp-blocked
                     severity: warning
                     member: db-1
                     since: '2026-11-22T10:00:03.120Z'
-                    summary: 'db-1 is alive, but has a problem: it answers over TCP, but not over UDP.'
+                    summary: 'db-1 is alive, but has a problem: it responds over TCP, but not over UDP.'
                     advice: Allow UDP to port 7946 of db-1 (10.0.0.7) in the firewall.
                     evidence: [web1 and web2 found a problem with it.]
         '400': { $ref: '#/components/responses/InvalidRequest' }
@@ -4095,17 +4523,16 @@ paths:
       operationId: readNode
       summary: Read another member's API through this node
       description: >-
-        Reads one of these paths from another pingd member, over a lane, with that path's
-        parameters. The response is that member's, and has at most 8 MiB. From a member with version
-        0.1.0, only `self` can be read. A member whose `--http-allow` lacks `read` returns 403,
-        except for `self`.
+        Reads one of these paths from another pingd member over a lane, and accepts that path's
+        parameters. The response is that member's own, and is limited to 8 MiB. A member whose
+        `--http-allow` does not include `read` returns 403, except for `self`.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/NodeName'
         - name: path
           in: path
           required: true
-          description: The path at that member, without its slash.
+          description: The path at that member, without the leading slash.
           schema:
             type: string
             enum:
@@ -4201,11 +4628,16 @@ paths:
     get:
       operationId: getMetrics
       summary: All metrics, for Prometheus
-      description: >-
-        Prometheus's text format, version 0.0.4, whatever `Accept` says. The values are current for
-        each response. If the node's own thread does not answer within two seconds, or has stopped,
-        `pingd_node_responding` is 0 and the node's metrics are missing. `docs/operate/metrics.md`
-        describes the main metrics, and `scripts/packaging` has alerts and a Grafana dashboard.
+      description: |
+        Returns Prometheus's text format, version 0.0.4, regardless of `Accept`. The values are
+        current in every response. If the node's own thread has stopped or does not respond within
+        two seconds, `pingd_node_responding` is 0 and the node's metrics are omitted.
+
+        Only a client with the permission `read` sees the names of user events. Other local users
+        get the totals under the name `*`.
+
+        `docs/reference/metrics.md` describes the metrics, and `scripts/packaging` has alerts and a
+        Grafana dashboard.
       tags: [node]
       responses:
         '200':
@@ -4227,14 +4659,16 @@ paths:
       operationId: getMeta
       summary: This node's tags
       description: |
-        The tags from `--meta`, `PUT` and `PATCH`, and the free space. A member has at most 512
-        bytes of metadata, without white space. All members see it in `/members`.
+        Returns the tags set by `--meta`, `PUT` and `PATCH`, and the remaining space. A member's
+        metadata is limited to 512 bytes, not counting white space. All members see it in
+        `/members`.
 
-        The node itself uses the tag `pingd`, which is not shown here; `reserved` is its size. It
-        announces the address of the HTTP API, as `"pingd":{"v":1,"http":"host:port"}`. The address
-        is left out for a unix socket, and for a loopback address if gossip uses another one.
+        The node itself uses the tag `pingd`, which is not shown here; `reserved` is its size. That
+        tag announces the address of the HTTP API, as `"pingd":{"v":1,"http":"host:port"}`. The
+        address is omitted if it is a unix socket, or if it is a loopback address and gossip uses a
+        different one.
 
-        With `--serf`, the metadata are Serf's tags, whose values are text.
+        With `--serf`, the metadata consists of Serf tags, whose values are strings.
       tags: [node]
       responses:
         '200': { $ref: '#/components/responses/Meta' }
@@ -4247,14 +4681,15 @@ paths:
       operationId: putMeta
       summary: Replace all tags of this node
       description: |
-        The response comes when the cluster has been told, or after `timeout`. Then `told` is false,
-        and the node continues to tell it. If two requests come at once, both are carried out, one
-        after the other.
+        The node responds when it has announced the change to the cluster, or after `timeout`. In
+        the latter case, `told` is false, and the node continues to announce it. Concurrent requests
+        are applied one after the other.
 
-        The tags last until the process stops. They are also replaced when the node reloads its
-        configuration (SIGHUP) and finds other tags there than the time before.
+        The tags last until the process exits. A configuration reload (SIGHUP) also replaces them,
+        if the configured tags have changed since the previous load.
 
-        With `--serf`, numbers, `true` and `false` become text. Objects, arrays and null get 400.
+        With `--serf`, numbers, `true` and `false` become strings. Objects, arrays and null return
+        400.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ToldTimeout'
@@ -4280,7 +4715,7 @@ paths:
       summary: Change some tags of this node
       description: >-
         A merge patch (RFC 7396): null removes a tag, any other value sets it, and the other tags
-        stay. Otherwise like `PUT`.
+        are kept. Otherwise it works like `PUT`.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/ToldTimeout'
@@ -4308,10 +4743,13 @@ paths:
     post:
       operationId: join
       summary: Join members by address
-      description: >-
-        Names are looked up, and all addresses are dialled at once. The response comes when every
-        address has a result, or after `timeout`; attempts that are still in progress then continue.
-        A name with several addresses counts as joined when one of them is.
+      description: |
+        The node resolves hostnames, and connects to all addresses in parallel. It responds when
+        every address has a result, or after `timeout`; attempts that are still in progress then
+        continue. A hostname with several addresses counts as joined as soon as one of them is.
+
+        With `key`, the node first tries that key at the first address. If the member there has the
+        key, it replaces this node's keys. A node that has ever known other members keeps its keys.
       tags: [cluster]
       requestBody:
         required: true
@@ -4336,11 +4774,19 @@ paths:
         '400': { $ref: '#/components/responses/InvalidRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/ForeignOrigin' }
-        '409': { $ref: '#/components/responses/Leaving' }
+        '409':
+          description: >-
+            `has-members`: the node has known other members, so it does not accept `key`. `leaving`:
+            the node is leaving the cluster.
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/MisdirectedRequest' }
+        '500': { $ref: '#/components/responses/KeyringNotSaved' }
         '502':
-          description: '`join-failed`: no address was reached. `addresses` has the reason for each.'
+          description: >-
+            `join-failed`: no address was reached. `addresses` gives the reason for each.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -4362,13 +4808,14 @@ paths:
     get:
       operationId: previewLeave
       summary: The messages and jobs that a leave would strand
-      description: |
-        It changes nothing, and needs the permission `operate`, as the leave does. It counts the jobs
-        that get no second copy within a second.
+      description: >-
+        Changes nothing. Like leaving itself, it requires the permission `operate`. A job is counted
+        if it does not get a second copy within a second.
       tags: [cluster]
       responses:
         '200':
-          description: What only this node's disk has; all 0 without `--data-dir`.
+          description: >-
+            The data that exists only on this node's disk. All counts are 0 without `--data-dir`.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Stranded' }
@@ -4383,18 +4830,22 @@ paths:
     post:
       operationId: leave
       summary: Leave the cluster and stop the process
-      description: >-
-        The node tells the other members that it leaves. It responds when they have been told, or
-        after `timeout`; then `told` is false. It finishes open requests and exits with code 0.
-        Further requests meanwhile get the same response. A leave cannot be cancelled.
-        With `--public-ready-path`, that path fails first, for half of `timeout` at most.
-        The node hands its jobs over within `timeout`. `stranded` counts the messages and jobs that
-        only its disk has; it is absent if the disk fails.
+      description: |
+        The node announces to the other members that it is leaving. It responds when they have been
+        notified, or after `timeout`, in which case `told` is false. It then finishes open requests
+        and exits with code 0. Repeating the request in the meantime returns the same response. A
+        leave cannot be cancelled.
+
+        With `--public-ready-path`, that path starts to fail first, for at most half of `timeout`.
+        The node hands its jobs over within `timeout`. The handover gives up after 20 s without
+        progress, or immediately if no other node that stores jobs is alive or restarting.
+        `stranded` counts the messages and jobs that exist only on its disk, and is absent if the
+        disk has failed.
       tags: [cluster]
       parameters:
         - name: timeout
           in: query
-          description: How long to wait until the cluster has been told. The default is `5s`.
+          description: How long to wait until the cluster has been notified. The default is `5s`.
           schema: { $ref: '#/components/schemas/SendTimeout' }
           example: 5s
       responses:
@@ -4407,7 +4858,9 @@ paths:
                 required: [left, told]
                 properties:
                   left: { type: boolean, description: Always true. }
-                  told: { type: boolean, description: Whether the other members were told in time. }
+                  told:
+                    type: boolean
+                    description: Whether the other members were notified in time.
                   stranded: { $ref: '#/components/schemas/Stranded' }
               example: { left: true, told: true }
         '400': { $ref: '#/components/responses/InvalidRequest' }
@@ -4423,10 +4876,12 @@ paths:
       operationId: getOwner
       summary: The live member that owns a key
       description: >-
-        The owner is found by consistent hashing (rendezvous hashing) over the members that are
-        alive or suspect. Nodes that see the same members name the same owner. When a member goes,
-        only its keys move, about one of n. `docs/api/ownership.md` explains the calculation, with
-        test vectors. `"to":{"owner":"user-42"}` sends a message to the owner.
+        The owner is chosen by consistent hashing (rendezvous hashing) over the members that are
+        alive or suspect. Nodes that see the same members choose the same owner. When one of n
+        members leaves or dies, only its keys move, which is about 1/n of all keys. If two members
+        have the same score, the name that sorts first bytewise wins. `docs/cluster/ownership.md`
+        explains the calculation, and `Tests/Vectors/ownership.json` has test vectors. To send a
+        message to the owner, use `"to":{"owner":"user-42"}`.
       tags: [cluster]
       parameters:
         - name: key
@@ -4438,7 +4893,8 @@ paths:
         - name: count
           in: query
           description: >-
-            Also list this many members in `owners`, for replicas; all candidates if there are fewer.
+            Also list this many members in `owners`, for placing replicas. If there are fewer
+            candidates, all are listed.
           schema: { type: integer, format: int64, minimum: 1 }
         - $ref: '#/components/parameters/ChosenService'
         - $ref: '#/components/parameters/ChosenTags'
@@ -4481,9 +4937,9 @@ paths:
       operationId: listKeys
       summary: The gossip keyring
       description: >-
-        Keys are named by the first 16 hexadecimal digits of their SHA-256, which does not reveal
-        them. The primary key encrypts, and all keys decrypt. With `scope=cluster`, the response has
-        the keys of each member.
+        A key's id is the first 16 hexadecimal digits of its SHA-256, which does not reveal the key.
+        The primary key encrypts, and all keys decrypt. With `scope=cluster`, the response lists the
+        keys of each member.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/KeyScope'
@@ -4499,20 +4955,20 @@ paths:
         default: { $ref: '#/components/responses/Problem' }
     post:
       operationId: changeKeys
-      summary: Add a key, or encrypt with another one
+      summary: Install a key, or make one the primary key
       description: |
-        To replace a key without an interruption, install the new one on every node, then use it on
-        every node, then remove the old one everywhere. If a node uses a key that others do not
-        have, they cannot read its messages.
+        To rotate a key without downtime, install the new one on every node, then use it on every
+        node, and then remove the old one everywhere. If a node uses a key that others do not have,
+        they cannot read its messages.
 
-        With `--keyring FILE`, the change is written to the file before it is applied, and `saved`
-        is true. Otherwise it lasts until the process stops.
+        With `--data-dir` or `--keyring`, the change is written to the keyring file before it is
+        applied, and `saved` is true. Otherwise it lasts until the process exits.
 
-        With `scope=cluster`, all members make the change: those of a Serf cluster by Serf's
-        queries, others over lanes. The response says which members have done it, which have not,
-        and why. A key is used only if every member is known to have it, and removed only if no
-        member encrypts with it. Otherwise nothing changes, and the response is 409 with the
-        members' names.
+        With `scope=cluster`, all members make the change: through Serf queries in a Serf cluster,
+        and otherwise over lanes. The response reports which members made it, which did not, and
+        why. A key is used only if every member is known to have it, and removed only if no member
+        encrypts with it. Otherwise nothing changes, and the response is 409 with the names of those
+        members.
       tags: [node]
       parameters:
         - $ref: '#/components/parameters/KeyScope'
@@ -4549,7 +5005,7 @@ paths:
         - name: id
           in: query
           required: true
-          description: The key's name.
+          description: The key's id.
           schema: { type: string }
           example: be45cb2605bf36be
         - $ref: '#/components/parameters/KeyScope'
@@ -4571,7 +5027,8 @@ paths:
     get:
       operationId: getHealth
       summary: 'Liveness: whether the node responds'
-      description: 200 if the node's own thread answers within a second. Needs no token.
+      description: >-
+        Returns 200 if the node's own thread responds within a second. No token is required.
       tags: [node]
       security: []
       responses:
@@ -4586,11 +5043,11 @@ paths:
       operationId: getReadiness
       summary: 'Readiness: whether the node can do its work'
       description: >-
-        200 if the node listens, is not leaving, has found its cluster (`complete` in `/members`),
-        and can store messages if it has a data directory. The first node of a cluster is ready
-        alone if its join list leads to no other node. A node that remembers members in its data
-        directory is ready after 3 s, even if all are silent. A joining node is not ready while
-        members list its name at another address. Needs no token.
+        Returns 200 if the node is listening, is not leaving, has found its cluster (`complete` in
+        `/members`), and can store messages if it has a data directory. The first node of a cluster
+        is ready on its own if its join list leads to no other node. A node that remembers members
+        in its data directory is ready after 3 s, even if none of them responds. A joining node is
+        not ready while other members list its name at a different address. No token is required.
       tags: [node]
       security: []
       responses:
@@ -4603,7 +5060,7 @@ paths:
   /openapi.yaml:
     get:
       operationId: getDescription
-      summary: This description
+      summary: This API description
       tags: [node]
       responses:
         '200':
@@ -4640,13 +5097,13 @@ components:
       name: id
       in: path
       required: true
-      description: The name of the instance among those that this node has of the service.
+      description: The instance's id, which is unique among this node's instances of the service.
       schema: { $ref: '#/components/schemas/InstanceId' }
       example: blue
     ChosenInstance:
       name: instance
       in: query
-      description: The id of one instance. By default, all that this node has of the service.
+      description: The id of one instance. By default, all of this node's instances of the service.
       schema: { $ref: '#/components/schemas/InstanceId' }
       example: blue
     ChosenService:
@@ -4654,14 +5111,17 @@ components:
       in: query
       description: >-
         Choose among the members that have a healthy instance of this service. An unknown service
-        gets 404 `unknown-service`, and one without such an instance 503 `no-healthy-instance`.
+        returns 404 `unknown-service`, and one without a healthy instance returns 503
+        `no-healthy-instance`.
       schema: { type: string, minLength: 1 }
     ChosenTags:
       name: meta
       in: query
       description: >-
         Choose among the members with this tag: `meta=role=db`, or `meta.role=db`. If repeated, a
-        member must have all of them.
+        member must have all of them. If no member has the tags, a query has no answers. Other
+        requests then return 503 `no-live-member` if they specify a key or a service, and otherwise
+        404 `unknown-member`.
       schema: { type: array, items: { type: string, pattern: '^[^=]+=' } }
       style: form
       explode: true
@@ -4678,17 +5138,18 @@ components:
       in: path
       required: true
       description: >-
-        The event's name, at most 255 bytes. Names that begin with `_serf_` are reserved for Serf.
+        The event's name, at most 255 bytes and without `*`. Write a `/` as `%2F`. Names that begin
+        with `_serf_` are reserved for Serf.
       schema:
         type: string
         minLength: 1
         maxLength: 255
-        pattern: '^(?!_serf_)[^\x00-\x1F\x7F]+$'
+        pattern: '^(?!_serf_)[^*\x00-\x1F\x7F]+$'
       example: deploy
     KeyScope:
       name: scope
       in: query
-      description: The keyring of this node, or those of all members.
+      description: Whether to use this node's keyring, or those of all members.
       schema: { type: string, enum: [node, cluster], default: node }
     KeyForce:
       name: force
@@ -4699,48 +5160,54 @@ components:
       name: timeout
       in: query
       description: >-
-        How long to wait for the members, from `1ms` to `60s`. A change asks them twice. Only with
-        `scope=cluster`.
+        How long to wait for the members, from `1ms` to `60s`. A change contacts them twice. Only
+        with `scope=cluster`.
       schema: { $ref: '#/components/schemas/SendTimeout' }
     Peek:
       name: peek
       in: query
       description: >-
-        `true` for a client that only looks, such as a dashboard. Durable messages then go on
-        waiting for their reader. Not with `consumer`.
+        Set to `true` if the client only observes, like a dashboard. Durable messages then continue
+        to wait for their reader. Cannot be combined with `consumer`.
       schema: { type: boolean }
     JobDelay:
       name: delay
       in: query
-      description: The time until a worker may have a job.
+      description: How long to wait before a job can be leased.
       schema: { $ref: '#/components/schemas/JobDelay' }
     JobTtl:
       name: ttl
       in: query
-      description: After `delay` plus `ttl`, a job no longer starts; it becomes a dead letter.
+      description: After `delay` plus `ttl`, a job is no longer started, and becomes a dead letter.
       schema: { $ref: '#/components/schemas/JobLifetime' }
     JobAttempts:
       name: attempts
       in: query
-      description: The leases after which a job becomes a dead letter.
+      description: How many times a job can be leased before it becomes a dead letter.
       schema: { $ref: '#/components/schemas/JobAttempts' }
     JobBackoff:
       name: backoff
       in: query
-      description: The longest pause after the first failure.
+      description: The maximum delay before the first retry.
       schema: { $ref: '#/components/schemas/JobBackoff' }
     JobMinCopies:
       name: minCopies
       in: query
-      description: With 2, the request fails unless two disks have the jobs.
+      description: If 2, the request fails unless the jobs are stored on two disks.
       schema: { type: integer, minimum: 1, maximum: 2 }
     IdempotencyKey:
       name: Idempotency-Key
       in: header
-      description: >-
-        A key that makes retries of this request safe: 1 to 255 visible ASCII characters, plain or
-        as a string of RFC 8941. The node remembers it for 24 hours, and at most the newest 100,000
-        keys.
+      description: |
+        A key that makes it safe to retry this request: 1 to 255 visible ASCII characters, either
+        plain or as an RFC 8941 string. The node remembers its newest 100,000 keys for 24 hours.
+        Nodes do not share keys, and keep them across restarts only with `--data-dir`.
+
+        A retry must have the same method, path, parameters, content type and body. The key stays
+        unused after a 4xx, 503, 507 or `retryable` 502. After a crash or restart, a retried durable
+        request stores its messages, or returns 202 with their `id` if they are already stored.
+
+        The keys of jobs have their own rules: see `POST /queues/{name}/jobs`.
       schema:
         type: string
         pattern: '^([!#-~][!-~]{0,254}|"([!#-\[\]-~]|\\["\\]){1,255}")$'
@@ -4754,26 +5221,28 @@ components:
     JobLease:
       name: lease
       in: query
-      description: How long the worker has the jobs, from `1s` to `12h`. The default is the queue's, or `30s`.
+      description: >-
+        How long the lease lasts, from `1s` to `12h`. The default is the queue's setting, or else
+        `30s`.
       schema: { $ref: '#/components/schemas/Duration' }
     JobWorker:
       name: worker
       in: query
       description: >-
-        A name of up to 128 bytes, by which workers are counted. Without it, all workers at one node
-        count as one.
+        The worker's name, up to 128 bytes, which is used to count workers. Without it, all workers
+        at one node count as one.
       schema: { type: string, minLength: 1, maxLength: 128 }
     IfNoneMatch:
       name: If-None-Match
       in: header
-      description: 304 if the version is still one of these.
+      description: Return 304 if the version is still one of these.
       schema: { type: string }
       example: '"17"'
 
     ToldTimeout:
       name: timeout
       in: query
-      description: How long to wait until the cluster has been told, from `1ms` to `60s`.
+      description: How long to wait until the cluster has been notified, from `1ms` to `60s`.
       schema: { $ref: '#/components/schemas/SendTimeout' }
 
   headers:
@@ -4786,7 +5255,8 @@ components:
       schema: { type: string }
     PagePolicy:
       description: >-
-        What the browser may do with the page. Its style and script are named by their hashes.
+        Restricts what the page may do in the browser. Its styles and script are allowed by their
+        hashes.
       schema: { type: string }
     RetryAfter:
       description: Seconds to wait before the next attempt.
@@ -4800,8 +5270,8 @@ components:
   responses:
     TooLongForAll:
       description: >-
-        `payload-too-large`: this cluster cannot carry so much. `body-too-large`: the body is too
-        large. `limit` is the number of bytes that fit.
+        `payload-too-large`: the payload exceeds the limit for this kind of cluster.
+        `body-too-large`: the body is too large. `limit` is the maximum size in bytes.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -4827,34 +5297,28 @@ components:
             retryable: false
     JobsTooLarge:
       description: >-
-        `payload-too-large`: a payload has more than 1 MiB, or the request has too many jobs or
-        bytes. `body-too-large`, as for every request. Nothing was stored.
+        `payload-too-large`: a payload exceeds 1 MiB, or the request has too many jobs or bytes.
+        `body-too-large`: as for any request. Nothing was stored.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
     JobKeyReused:
-      description: >-
-        `idempotency-key-reused`: the key belongs to other payloads.
+      description: '`idempotency-key-reused`: the key was used with different payloads.'
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
     JobsNotStored:
       description: >-
-        `no-holder`, `holder-unavailable` or `members-not-known`, as for every queue. With
-        `minCopies=2` also `too-few-holders`: nothing was stored; or `copy-missing`: only the
-        first holder has stored the jobs.
+        `no-holder`, `holder-unavailable` or `members-not-known`, as for any queue operation. With
+        `minCopies=2`, there are two more. `too-few-holders`: nothing was stored. `copy-missing`:
+        only the first holder has stored the jobs.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
     QueueFull:
       description: >-
-        `queue-full`: the queue, all queues of its holder, or its disk is full. Nothing was
-        stored.
-      content:
-        application/problem+json:
-          schema: { $ref: '#/components/schemas/Problem' }
-    HolderOutdated:
-      description: '`holder-outdated`: the `members` have an earlier pingd, which cannot do this. Nothing was done.'
+        `queue-full`: the queue is full, the holder has reached its limit for all queues, or the
+        holder's disk is full. Nothing was stored.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -4864,22 +5328,24 @@ components:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
     TooManyQueues:
-      description: '`queue-full`: the holder has the settings of 10,000 queues.'
+      description: '`queue-full`: the holder already stores settings for 10,000 queues.'
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
     NoHolder:
-      description: >-
-        `no-holder`: no live member holds queues; nothing was done. `holder-unavailable`: no holder
-        answered within 10 s; the request may have been carried out. `members-not-known`: the node
-        has not found its cluster yet. `node-stopped`: it is stopping, and hands out no more jobs.
+      description: |
+        - `no-holder`: no member holds queues, and none is down with a disk. Nothing was done. If a
+          member is drained or full, a request that adds jobs first waits 2.5 s.
+        - `holder-unavailable`: no holder responded within 10 s. The request may have been executed.
+        - `members-not-known`: the node has not found its cluster yet.
+        - `node-stopped`: the node is stopping, and leases no more jobs.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
     LeaseExpired:
       description: >-
-        `lease-expired`: the job of every token has been released, leased again, finished or given
-        up since. Nothing was changed.
+        `lease-expired`: the job of every token has since been released, leased again, finished or
+        given up. Nothing was changed.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -4894,7 +5360,7 @@ components:
           schema: { $ref: '#/components/schemas/Health' }
           example: { status: ok }
     Unhealthy:
-      description: The node is not healthy; `reason` says why.
+      description: The node is not healthy, and `reason` explains why.
       content:
         application/json:
           schema: { $ref: '#/components/schemas/Health' }
@@ -4903,8 +5369,8 @@ components:
             reason: The node has not reached another member of the cluster yet.
     InvalidRequest:
       description: >-
-        `invalid-request`: a field or parameter is invalid, and `field` names it. `bad-request`: the
-        request is not valid HTTP.
+        `invalid-request`: a field or parameter is invalid, and `field` identifies it.
+        `bad-request`: the request is not valid HTTP.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -4930,8 +5396,9 @@ components:
             told: true
     MetadataTooLarge:
       description: >-
-        `metadata-too-large`: the metadata would have `bytes` bytes, and `limit` is 512. The present
-        metadata leaves `left` bytes. `body-too-large`: the body is too large.
+        `metadata-too-large`: the new metadata would exceed the `limit` of 512 bytes. `bytes` is its
+        size, and `left` is the space that the current metadata leaves free. `body-too-large`: the
+        body is too large.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -4960,8 +5427,8 @@ components:
             retryable: false
     MembersNotKnown:
       description: >-
-        `members-not-known`: the node has not found its cluster yet. For a service also
-        `instances-not-known`: the node lacks the instances of the `members`.
+        `members-not-known`: the node has not found its cluster yet. `instances-not-known`, for a
+        service: the node does not know the instances of the members listed in `members`.
       headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
       content:
         application/problem+json:
@@ -4974,11 +5441,12 @@ components:
             code: members-not-known
             retryable: true
     NoLiveMember:
-      description: >-
-        `no-live-member`: no member is alive, not even this node, or no candidate has the tags.
-        `instances-not-known`: the node lacks the instances of the `members`.
-        `no-healthy-instance`: the service has no healthy instance. `members-not-known`: the node
-        has not found its cluster yet.
+      description: |
+        - `no-live-member`: no member is alive, not even this node, or no candidate has the tags.
+        - `instances-not-known`: the node does not know the instances of the members listed in
+          `members`.
+        - `no-healthy-instance`: the service has no healthy instance.
+        - `members-not-known`: the node has not found its cluster yet.
       headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
       content:
         application/problem+json:
@@ -5004,11 +5472,12 @@ components:
             code: unknown-key
             retryable: false
     KeyConflict:
-      description: >-
-        `not-encrypted`: the node was started without a key, and encryption would cut it off.
-        `primary-key`: the key that encrypts cannot be removed. `keyring-full`: there are already 16
-        keys. `keys-changed`: another request changed the keyring at the same time.
-        `members-cut-off`: with `scope=cluster`, `members` could not talk to the others any more.
+      description: |
+        - `primary-key`: the primary key cannot be removed.
+        - `keyring-full`: there are already 16 keys.
+        - `keys-changed`: another request changed the keyring at the same time.
+        - `members-cut-off`: with `scope=cluster`, the change would cut the listed `members` off
+          from the others.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -5016,10 +5485,9 @@ components:
             type: about:blank
             title: Conflict
             status: 409
-            detail: >-
-              This node does not encrypt gossip, so it has no keys; start it with --key or --keyring.
-            code: not-encrypted
-            retryable: false
+            detail: Another request changed the keys at the same time; list them, then try again.
+            code: keys-changed
+            retryable: true
     KeyringNotSaved:
       description: '`keyring-not-saved`: the file cannot be written. Nothing was changed.'
       content:
@@ -5033,7 +5501,8 @@ components:
             code: keyring-not-saved
             retryable: true
     Keys:
-      description: The keys, the primary first; with `scope=cluster`, the answer of each member.
+      description: >-
+        The keys, with the primary first. With `scope=cluster`, the result for each member.
       content:
         application/json:
           schema:
@@ -5080,8 +5549,8 @@ components:
           schema: { type: string, format: binary }
     ProxyNotAllowed:
       description: >-
-        `proxy-not-allowed`: the member does not relay this method or path, or its `--service-allow`
-        excludes this node. Or one of the usual reasons for 403.
+        `proxy-not-allowed`: the member does not proxy this method or path, or its `--service-allow`
+        excludes this node. The usual reasons for 403 also apply.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -5131,21 +5600,24 @@ components:
           schema: { $ref: '#/components/schemas/Problem' }
     RegistrationRefused:
       description: >-
-        `registration-not-allowed`: an address is outside `--service-register`, or is a listener of
-        the node. The codes of a foreign origin and of a missing permission apply too.
+        `registration-not-allowed`: an address is not allowed by `--service-register`, or is one of
+        the node's own listeners. `hostname-not-allowed`: a new hostname in `publish` is not in the
+        `--public-domain` of any gateway. The codes for a foreign origin and a missing permission
+        also apply.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
     InstanceConflict:
       description: >-
-        `instance-of-settings`: only the settings change this instance. `too-many-instances`: the
-        node has reached its limit.
+        `instance-of-settings`: this instance is defined in the settings, and can only be changed
+        there. `too-many-instances`: the node has reached its limit.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
     UnknownService:
       description: >-
-        `unknown-service`: no member has the service; for a drain or a resume, this node does not.
+        `unknown-service`: no member has the service. For a drain or a resume, it means that this
+        node does not have it.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -5174,8 +5646,8 @@ components:
             retryable: false
     NoHealthyInstance:
       description: >-
-        `no-healthy-instance`, with `Retry-After` and the reasons of up to 20 instances. Or
-        `members-not-known`, `instances-not-known` or `shutting-down`.
+        `no-healthy-instance`, with `Retry-After` and the reasons for up to 20 instances. Other
+        codes are `members-not-known`, `instances-not-known` and `shutting-down`.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -5214,26 +5686,18 @@ components:
             detail: '"node2" has too many requests; nothing was done.'
             code: overloaded
             retryable: true
-    ProxyUpgrade:
-      description: >-
-        `upgrade-not-supported`: the request asks for another protocol, and the member runs version
-        0.1.0, which cannot relay it.
-      content:
-        application/problem+json:
-          schema: { $ref: '#/components/schemas/Problem' }
-          example:
-            type: about:blank
-            title: Not Implemented
-            status: 501
-            detail: '"node2" runs an older pingd, which supports only HTTP here; update it.'
-            code: upgrade-not-supported
-            retryable: false
     ProxyUnreachable:
-      description: >-
-        Nothing was done: `unreachable`, no lane to the member could be opened; `no-lane`, the
-        member does not support lanes; `upstream-unreachable`, the application accepts no
-        connection. The application may have carried out the request: `call-lost`, the member
-        restarted, stopped or died; `bad-upstream-answer`, `broken-answer`, the response is invalid.
+      description: |
+        After these errors, nothing was done:
+
+        - `unreachable`: no lane to the member could be opened.
+        - `no-lane`: the member does not support lanes.
+        - `upstream-unreachable`: the application does not accept connections.
+
+        After these, the application may have executed the request:
+
+        - `call-lost`: the member restarted, stopped or died.
+        - `bad-upstream-answer`, `broken-answer`: the response is invalid.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -5247,8 +5711,8 @@ components:
     ProxyTimeout:
       description: >-
         `upstream-timeout`: the application did not start its response in time. `timeout`: the
-        member sent nothing in time. The application may have carried out the request, so
-        `retryable` is true only for idempotent methods.
+        member sent nothing in time. The application may have executed the request, so `retryable`
+        is true only for idempotent methods.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -5269,7 +5733,7 @@ components:
             type: about:blank
             title: Loop Detected
             status: 508
-            detail: 'The request has passed this node before; an application sends it in a circle.'
+            detail: 'The request has passed this node before; an application sends it in a loop.'
             code: loop-detected
             retryable: false
     Unauthorized:
@@ -5288,9 +5752,10 @@ components:
             retryable: false
     ForeignOrigin:
       description: >-
-        `foreign-origin`: the request comes from a web page of another origin. `not-permitted`: the
-        token or the node does not allow it. If the token lacks a permission, `WWW-Authenticate`
-        names it as `scope`.
+        `foreign-origin`: the request comes from a web page at another origin. `not-permitted`: the
+        token, the local user or the node does not have the required permission. For a token,
+        `WWW-Authenticate` gives that permission as `scope`. For a user, `detail` gives the setting
+        to add.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -5303,8 +5768,8 @@ components:
             retryable: false
     MisdirectedRequest:
       description: >-
-        `misdirected-request`: the node does not know the name in `Host` as its own, or applications
-        have another address (`--proxy-listen`), which `detail` names.
+        `misdirected-request`: the node does not recognise the hostname in `Host` as its own, or
+        proxied applications are served at another address (`--proxy-listen`), which `detail` gives.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -5312,7 +5777,7 @@ components:
             type: about:blank
             title: Misdirected Request
             status: 421
-            detail: This node does not accept the host name example.com; start it with --http-host example.com.
+            detail: This node does not accept the hostname example.com; start it with --http-host example.com.
             code: misdirected-request
             retryable: false
     NodeNotFound:
@@ -5343,7 +5808,6 @@ components:
     NodeNotReadable:
       description: |
         - `no-lane`: the member does not support lanes
-        - `member-too-old`: the member runs version 0.1.0
         - `unreachable`: the member could not be reached
         - `answer-too-large`, `broken-answer`, `call-lost`: its response cannot be passed on
       content:
@@ -5357,7 +5821,7 @@ components:
             code: unreachable
             retryable: true
     NodeTooSlow:
-      description: No response came in time.
+      description: No response arrived in time.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -5365,12 +5829,12 @@ components:
             type: about:blank
             title: Gateway Timeout
             status: 504
-            detail: '"node2" did not answer in time; the call may have been carried out.'
+            detail: '"node2" did not respond in time; the call may have been carried out.'
             code: deadline
             retryable: false
     ReadsOverloaded:
       description: >-
-        `overloaded`: too many responses of other members are in progress. `busy`: the member
+        `overloaded`: too many responses from other members are in progress. `busy`: the member
         accepts no more calls.
       headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
       content:
@@ -5401,9 +5865,9 @@ components:
             retryable: false
     Problem:
       description: >-
-        Any other error: 400 `tls-required`, 404 `not-found`, 405 `method-not-allowed` with `Allow`, 408
-        `request-timeout`, 413 `body-too-large`, 414 `uri-too-long`, 417 `expectation-failed`, 431
-        `head-too-large`, 501 `not-implemented`, 503 `server-busy` with `Retry-After` or
+        Any other error: 400 `tls-required`, 404 `not-found`, 405 `method-not-allowed` with `Allow`,
+        408 `request-timeout`, 413 `body-too-large`, 414 `uri-too-long`, 417 `expectation-failed`,
+        431 `head-too-large`, 501 `not-implemented`, 503 `server-busy` with `Retry-After` or
         `shutting-down`, 505 `version-not-supported`.
       content:
         application/problem+json:
@@ -5422,21 +5886,23 @@ components:
       description: Numbers with units, the largest unit first, such as `10s` or `1h30m`.
       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$'
     SendTimeout:
-      description: From `1ms` to `60s`. The default is `10s`, unless the operation says otherwise.
+      description: >-
+        From `1ms` to `60s`. The default is `10s`, unless the operation specifies another.
       type: string
       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$'
     SendLifetime:
       description: >-
-        How long a durable message waits for its recipients, from `1s` to `168h`. The default is
-        `24h`. Only with `durable`.
+        How long a durable message waits for its recipients, from `1s` to `168h`. By default, it
+        waits until its recipient is forgotten, or for a day after the recipient has left
+        permanently. Only with `durable`.
       type: string
       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$'
       example: 1h
     Topic:
       description: >-
-        A name by which applications that share a node tell their messages apart: 1 to 255 visible
-        ASCII characters without spaces. A message with a topic may have 1 MiB, and `reliable` must
-        not be false. Members without lanes, and pingd up to 0.3.0, get only the payload.
+        A name that lets applications on the same node tell their messages apart: 1 to 255 visible
+        ASCII characters without spaces. A message with a topic is limited to 1 MiB, and `reliable`
+        must not be false. Members without lanes receive only the payload.
       type: string
       pattern: '^[!-~]{1,255}$'
       example: mail
@@ -5444,13 +5910,16 @@ components:
       type: string
       enum: [sent, delivered]
       description: >-
-        How far each copy must come before the response; by default `sent`. If set, `receipt` events
-        report later changes.
+        The status that each copy must reach before the node responds. The default is `delivered`,
+        except that a request for a durable message returns as soon as the message is stored.
     MemberState:
       type: string
       enum: [alive, suspect, dead, left]
     Versions:
       type: object
+      description: >-
+        The versions that a member supports: of memberlist (`protocol`), or of the application that
+        embeds it (`delegate`).
       required: [min, max, current]
       properties:
         min: { type: integer, minimum: 0, maximum: 255 }
@@ -5476,18 +5945,20 @@ components:
             The gossip address, `ip:port`, with IPv6 in brackets. It is empty for a member of a Serf
             cluster that failed before this node knew it.
         state: { $ref: '#/components/schemas/MemberState' }
-        self: { type: boolean, description: Whether this is the node that responds. }
+        self: { type: boolean, description: Whether this member is the responding node. }
         incarnation:
           type: integer
           format: int64
           minimum: 0
           maximum: 4294967295
-          description: A number that the member increases to correct what others say about it.
+          description: >-
+            A number that the member increases to override what others have gossiped about it.
         meta:
           type: object
           description: >-
             The metadata, if it is a JSON object with unique keys, or the tags of a member of a Serf
-            cluster.
+            cluster. Tags that begin with `pingd` carry what nodes tell each other, such as their
+            services and findings.
         metaBase64:
           type: string
           contentEncoding: base64
@@ -5497,23 +5968,24 @@ components:
           description: The address of the member's HTTP API, if it is known.
         tls:
           type: boolean
-          description: True if that API uses TLS; otherwise missing.
+          description: True if that API uses TLS; otherwise absent.
         protocol: { $ref: '#/components/schemas/Versions' }
         delegate: { $ref: '#/components/schemas/Versions' }
         since:
           type: string
           format: date-time
-          description: When `state` last changed, by the clock of the node that responds.
+          description: When `state` last changed, by the responding node's clock.
         cause:
           type: string
           description: >-
-            Why the member died, such as `process-ended`, if that is known. It stays when Serf lists
-            a member that was seen to die as `left`.
+            Why the member died, such as `process-ended`, if known. It is kept if Serf later lists
+            the dead member as `left`.
         unreplaced:
           type: boolean
           description: >-
-            True for a retired member while no other one is known to serve each of its sites and
-            services, and its group. It stays listed until then, or until it is forgotten.
+            True if the member has left permanently, and no other member is known to have taken over
+            each of its sites and services, and its place in its group. It stays listed until that
+            happens, or until it is forgotten.
         instances:
           type: array
           description: The healthy instances of the service. Only in `/members?service=`.
@@ -5521,25 +5993,23 @@ components:
         history:
           type: array
           maxItems: 10
-          description: >-
-            The newest entries about the member, the newest first. Only in `/members/{name}`.
+          description: The newest entries about the member, newest first. Only in `/members/{name}`.
           items: { $ref: '#/components/schemas/HistoryEntry' }
     Members:
       type: object
       required: [self, version, counts, members]
       properties:
-        self: { type: string, description: The name of the node that responds. }
+        self: { type: string, description: The name of the responding node. }
         version:
           type: integer
           format: int64
           minimum: 0
-          description: Grows with every visible change.
+          description: Increases with every visible change.
         complete:
           type: boolean
           description: >-
-            False while the node has not found its cluster, so that members may be missing. Nodes up
-            to 0.2.0 leave it out. With `service`, also false while the node does not know which
-            instances it has.
+            False until the node has found its cluster, which means that members may be missing.
+            With `service`, it is also false while the node does not know the service's instances.
         counts:
           type: object
           required: [alive, suspect, dead, left]
@@ -5570,6 +6040,10 @@ components:
         last:
           $ref: '#/components/schemas/SequenceNumber'
           description: The number of the newest entry.
+        notKnown:
+          type: array
+          description: With `scope`, the members whose changes are missing.
+          items: { type: string }
     HistoryEntry:
       type: object
       required: [number, at, type, member, address, incarnation, summary, evidence]
@@ -5578,7 +6052,7 @@ components:
         at:
           type: string
           format: date-time
-          description: By the clock of the node that responds.
+          description: The time by the clock of the node that recorded the entry.
         type:
           type: string
           enum:
@@ -5590,6 +6064,16 @@ components:
             - name-conflict
             - finding-begin
             - finding-end
+            - deploy
+            - roll-back
+            - instance-end
+            - drain
+            - resume
+            - reload
+            - reload-failed
+            - maintenance
+            - certificate
+            - key-rotation
         member: { type: string, description: The member's name. }
         address: { type: string, description: 'Its gossip address, `ip:port`.' }
         incarnation: { type: integer, format: int64, minimum: 0, maximum: 4294967295 }
@@ -5597,9 +6081,13 @@ components:
           type: string
           description: The cause, such as `process-ended`, if one is known.
         summary: { type: string, description: 'What happened and why, in a sentence.' }
+        service: { type: string, description: 'The service, if the entry is about an instance.' }
+        version:
+          type: string
+          description: The version, as given by that instance's id and tags.
         evidence:
           type: array
-          description: The observations that led to it, the oldest first.
+          description: The observations that led to the entry, oldest first.
           items: { $ref: '#/components/schemas/Evidence' }
     Evidence:
       type: object
@@ -5610,15 +6098,17 @@ components:
           type: string
           description: >-
             `ping`, `indirect-ping`, `tcp-ping`, `packets`, `accusation`, `timeout`, `declaration`,
-            `refutation`, `claim`, `vote`, `own-state` or `finding`; others may follow.
-        by: { type: string, description: The member that pinged or accused; otherwise this node. }
+            `refutation`, `claim`, `vote`, `own-state` or `finding`. Later versions may add more.
+        by:
+          type: string
+          description: The member that sent the ping or accusation; otherwise this node.
         result:
           type: string
-          description: 'The result for programs, such as `no-answer` or `refused`.'
-        text: { type: string, description: 'The same for people, in a sentence.' }
+          description: The machine-readable result, such as `no-answer` or `refused`.
+        text: { type: string, description: The result as a human-readable sentence. }
     Forgotten:
       type: object
-      required: [name, forgotten, silent]
+      required: [name, forgotten, silent, cancelled]
       properties:
         name: { type: string, description: The member that is no longer listed. }
         forgotten:
@@ -5627,13 +6117,14 @@ components:
           items: { type: string }
         silent:
           type: array
-          description: The members that did not answer in time, and may still list it.
+          description: The members that did not respond in time, and may still list it.
           items: { type: string }
         cancelled:
           type: array
           description: >-
-            The durable messages for the member that nodes have deleted. A node whose `--http-allow`
-            lacks `read` deletes its messages too, but is missing here.
+            The durable messages for the member that the nodes have deleted. A node whose
+            `--http-allow` does not include `read` also deletes its messages, but is not reported
+            here.
           items: { $ref: '#/components/schemas/Cancelled' }
     SendRequest:
       type: object
@@ -5647,10 +6138,11 @@ components:
           minItems: 1
           items: { type: string, minLength: 1 }
           description: >-
-            Names of members. Without it, the message goes to every other member that is alive or
-            suspect. A single name needs no list: `"to":"node2"`. `"to":{"owner":"user-42"}` is the
-            same as `owner`. `"to":{"near":1,"meta":{"role":"cache"}}` selects the nearest members
-            with a tag; that object takes `service` too.
+            The names of the recipients. By default, the message goes to every other member that is
+            alive or suspect. A single name does not need a list: `"to":"node2"`.
+            `"to":{"owner":"user-42"}` is the same as `owner`.
+            `"to":{"near":1,"meta":{"role":"cache"}}` selects the nearest members with a tag; that
+            object also accepts `service`.
         owner:
           type: string
           minLength: 1
@@ -5674,22 +6166,31 @@ components:
             `service`, choose among the members with these tags.
         follow:
           type: boolean
-          description: >-
+          description: |
             With `durable` and `owner`: if the owner dies or leaves before it has confirmed the
-            message, send it to the next owner. Both may then have it. The message is accepted also
-            while all candidates are away.
+            message, send it to the next owner. Both may then receive it, but each member receives
+            it at most once, after the messages that were already waiting for that member.
+
+            The message also moves if a live owner acknowledges nothing for about 15 s, even though
+            `GET /owner` still returns that owner. It does not move merely because the owner's inbox
+            is full or the key has a new owner. After a move, `GET /send/{id}` shows the new
+            recipient, but the `results` of a batch keep the original one.
+
+            The message is accepted even while no live member can own its key, provided that a
+            member listed as dead or left could. Its key, service and tags are limited to 1 KiB
+            together.
         key:
           type: string
-          description: 'The payload is `{"key":…,"value":…}`, in Go''s formatting.'
+          description: The payload is `{"key":…,"value":…}`, formatted as Go would.
         value:
           type: integer
           format: int64
           minimum: 0
-          description: 'With `key`: only digits, up to 2^64-1.'
+          description: Used with `key`. Digits only, up to 2^64-1.
         text: { type: string, description: The payload is this text in UTF-8. }
         json:
           description: >-
-            The payload is this value, without white space. Null counts as missing if there is
+            The payload is this value, without white space. Null counts as absent if there is
             another payload.
         base64:
           type: string
@@ -5700,36 +6201,41 @@ components:
         reliable:
           type: boolean
           default: true
-          description: 'True: over a stream or lane. False: best effort, in one packet.'
+          description: >-
+            If true, send over a stream or lane. If false, send a single packet, best effort.
         timeout: { $ref: '#/components/schemas/SendTimeout' }
         wait: { $ref: '#/components/schemas/SendWait' }
         durable:
           type: boolean
           default: false
           description: >-
-            Store the message on disk until each recipient has it. Not with `reliable` false.
+            Store the message on disk until each recipient has it. `reliable` must not be false.
         ttl: { $ref: '#/components/schemas/SendLifetime' }
     RecipientResult:
       type: object
       required: [to, status, via, bytes, ms]
       properties:
-        line: { type: integer, minimum: 1, description: 'In a batch, the number of the line.' }
+        line: { type: integer, minimum: 1, description: 'In a batch, the line number.' }
         to: { type: string, description: The recipient's name. }
         status:
           type: string
           enum: [queued, sent, delivered, failed]
           description: >-
-            `queued`: the message waits in this node. `sent`: the recipient's operating system has
-            received every byte. `delivered`: the recipient has stored it in its inbox.
+            `queued`: the message is waiting at this node. `sent`: the recipient's operating system
+            has received every byte. `delivered`: the recipient has stored it in its inbox.
         via:
           type: string
           enum: [stream, lane, packet, local, outbox]
           description: >-
             `lane`: the persistent connection between two pingd nodes. `local`: the message is for
-            this node. `outbox`: a durable message that waits in the outbox, or has expired there.
+            this node. `outbox`: a durable message that is waiting in the outbox, or has expired
+            there.
         detour:
           type: string
-          description: The third member through which the copy was delivered, if the direct link fails.
+          description: >-
+            The third member that relayed the copy, if the direct link was down. On a detour, the
+            status goes straight from `queued` to `delivered`. After a restart, the receipt of a
+            durable message no longer has this field.
         confirmable:
           type: boolean
           description: Whether the recipient can report `delivered`.
@@ -5739,10 +6245,12 @@ components:
           format: double
           minimum: 0
           description: Milliseconds from the request to the result.
-        error: { type: string, description: 'The reason for a failure, for people.' }
+        error: { type: string, description: The human-readable reason for a failure. }
         code:
           type: string
-          description: The reason for a failure, for programs.
+          description: >-
+            The machine-readable reason for a failure. `given-up` means that an operator cancelled
+            the message, or that it failed its checksum in the sender's outbox.
           enum:
             - timed-out
             - connection-refused
@@ -5773,7 +6281,7 @@ components:
         pending:
           type: integer
           minimum: 0
-          description: Copies that have not yet come as far as `wait` asks.
+          description: Copies that have not yet reached the status that `wait` requests.
         results:
           type: array
           items: { $ref: '#/components/schemas/RecipientResult' }
@@ -5784,9 +6292,9 @@ components:
         id:
           type: string
           description: >-
-            Only of a durable batch. With a dot and the number of a line, it is the id of that
-            message for `GET /send/{id}`.
-        messages: { type: integer, minimum: 0, description: Lines that are not empty. }
+            Only for a durable batch. Append a dot and a line number to get that message's id for
+            `GET /send/{id}`.
+        messages: { type: integer, minimum: 0, description: The number of non-empty lines. }
         sent:
           type: integer
           minimum: 0
@@ -5799,16 +6307,18 @@ components:
         pending:
           type: integer
           minimum: 0
-          description: Copies that have not yet come as far as `wait` asks, or wait in the outbox.
+          description: >-
+            Copies that have not yet reached the status that `wait` requests, or are waiting in the
+            outbox.
         results:
           type: array
           description: >-
             The failed and pending copies, in the order of their lines. Empty for a durable batch
-            without `wait`, which is as far as asked when it is stored.
+            without `wait`, which only has to be stored.
           items: { $ref: '#/components/schemas/RecipientResult' }
         detours:
           type: array
-          description: The recipients that got copies through a third member, if there are any.
+          description: The recipients whose copies were relayed through a third member, if any.
           items: { $ref: '#/components/schemas/Detour' }
     Detour:
       type: object
@@ -5824,7 +6334,7 @@ components:
           type: string
           description: 'The id of this lease, for the reply. It cannot be guessed.'
         method: { type: string }
-        from: { type: string, description: The member that calls. }
+        from: { type: string, description: The calling member. }
         deadline:
           type: [string, 'null']
           format: date-time
@@ -5833,7 +6343,7 @@ components:
           type: integer
           minimum: 1
           maximum: 3
-          description: 'How often the call has been leased, this time included.'
+          description: How many times the call has been leased, including this time.
         leaseUntil: { type: string, format: date-time }
         bytes: { type: integer, minimum: 0 }
         text: { type: string, description: 'The body, if it is UTF-8.' }
@@ -5849,7 +6359,7 @@ components:
           type: number
           format: double
           minimum: 0
-          description: Milliseconds from the ping to its ack, if it came directly and in time.
+          description: Milliseconds from the ping to its ack, if that arrived directly and in time.
     Probes:
       type: object
       required: [probes, last]
@@ -5862,15 +6372,15 @@ components:
       type: object
       required: [self, estimated, members]
       properties:
-        self: { type: string, description: The node that responds. }
+        self: { type: string, description: The responding node. }
         estimated:
           type: boolean
           description: >-
-            Whether the round trips are estimated from coordinates. Otherwise the node has measured
-            them.
+            Whether the round-trip times are estimated from coordinates. Otherwise the node has
+            measured them.
         members:
           type: array
-          description: The members whose round trip is known, sorted by name.
+          description: The members whose round-trip time is known, sorted by name.
           items:
             type: object
             required: [name]
@@ -5879,11 +6389,11 @@ components:
               rttMs:
                 type: number
                 minimum: 0
-                description: The round trip from this node to the member.
+                description: The round-trip time from this node to the member.
               coordinate: { $ref: '#/components/schemas/Coordinate' }
     Coordinate:
       type: object
-      description: A point in a space in which distances are round trips, in seconds.
+      description: A point in a space whose distances are round-trip times, in seconds.
       required: [vector, height, error, adjustment]
       properties:
         vector: { type: array, items: { type: number } }
@@ -5920,7 +6430,7 @@ components:
         - residentBytes
       properties:
         from:
-          description: When the first sample was taken. Missing if there are no samples.
+          description: When the first sample was taken. Absent if there are no samples.
           type: string
           format: date-time
         seconds:
@@ -5938,23 +6448,24 @@ components:
           type: array
           items: { type: integer, minimum: 0 }
         receivedPerSecond:
-          description: Messages that the inbox received, on average since the previous sample.
+          description: >-
+            Messages received by the inbox per second, averaged since the previous sample.
           type: array
           items: { type: number, format: double, minimum: 0 }
         sentPerSecond:
-          description: Copies of messages that were sent, on average since the previous sample.
+          description: Message copies sent per second, averaged since the previous sample.
           type: array
           items: { type: number, format: double, minimum: 0 }
         dropped:
           description: >-
-            Lost data since the previous sample: packets that could not be read or sent, packets
-            that the operating system dropped, and broadcasts for which the queue had no room.
+            Data lost since the previous sample: packets that could not be read or sent, packets
+            that the operating system dropped, and broadcasts that did not fit into the queue.
           type: array
           items: { type: integer, minimum: 0 }
         rttMedianMs:
           description: >-
-            The median round trip of the probes since the previous sample. `null` if none was
-            answered directly and in time.
+            The median round-trip time of the probes since the previous sample. `null` if none got a
+            direct ack in time.
           type: array
           items: { type: [number, 'null'], format: double, minimum: 0 }
         rttSlowestMs:
@@ -5970,24 +6481,25 @@ components:
           items: { type: integer, format: int64, minimum: 0 }
         servedPerSecond:
           description: >-
-            Requests of this node's visitors that were served, on average since the previous sample.
-            `null` without a public listener. This and the following are missing up to 0.8.0.
+            Requests served per second at this node's public listeners, averaged since the previous
+            sample. `null` without a public listener.
           type: array
           items: { type: [number, 'null'], format: double, minimum: 0 }
         refusedPerSecond:
-          description: Those that got 4xx.
+          description: Public requests per second that returned 4xx.
           type: array
           items: { type: [number, 'null'], format: double, minimum: 0 }
         failedPerSecond:
-          description: Those that got 5xx, or another error.
+          description: Public requests per second that returned 5xx or another error.
           type: array
           items: { type: [number, 'null'], format: double, minimum: 0 }
         gonePerSecond:
-          description: Those whose visitor left before a response.
+          description: Public requests per second whose client disconnected before the response.
           type: array
           items: { type: [number, 'null'], format: double, minimum: 0 }
         backlogs:
-          description: Up to 50 queues that this node has served; those with the highest peaks.
+          description: >-
+            The queues with the highest peaks among those that this node has served, up to 50.
           type: array
           items: { $ref: '#/components/schemas/QueueBacklog' }
     QueueBacklog:
@@ -5997,8 +6509,8 @@ components:
         queue: { type: string }
         waiting:
           description: >-
-            The waiting jobs at this node. `null` if it has not counted them, or another member was
-            the first holder.
+            The number of waiting jobs at this node. `null` if the node did not count them, or
+            another member was the first holder.
           type: array
           items: { type: [integer, 'null'], format: int64, minimum: 0 }
     SequenceNumber:
@@ -6007,9 +6519,10 @@ components:
       minimum: 0
     Event:
       type: object
-      description: |
-        One event of the stream. `data` is JSON: a `MemberEvent` if the type begins with `member-`, a
-        `Receipt` if it is `receipt`, a `Gap` if it is `gap`, otherwise a `Message`.
+      description: >-
+        One event of the stream. `data` is JSON: a `MemberEvent` if the type begins with `member-`,
+        a `Receipt` for `receipt`, a `Gap` for `gap`, a `UserEvent` for `user-event`, a
+        `ServiceEvent` for `service-update`, and otherwise a `Message`.
       required: [event, id, data]
       properties:
         event: { $ref: '#/components/schemas/EventType' }
@@ -6024,7 +6537,8 @@ components:
         name: { type: string }
         from:
           type: string
-          description: 'The member that sent it. Missing for Serf''s events, which do not name it.'
+          description: >-
+            The member that sent it. Absent for Serf events, which do not identify their sender.
         time:
           type: integer
           format: int64
@@ -6048,7 +6562,8 @@ components:
         members:
           type: integer
           minimum: 0
-          description: 'The other members that it is sent to now: those that are alive or suspect.'
+          description: >-
+            The other members that the event is being sent to: those that are alive or suspect.
         time:
           type: integer
           format: int64
@@ -6059,13 +6574,13 @@ components:
       description: The answer of a member, or `error` if its application reports one.
       required: [from, ms]
       properties:
-        from: { type: string, description: The member that answers. }
+        from: { type: string, description: The answering member. }
         ms: { type: number, minimum: 0, description: Milliseconds from the query to the answer. }
         bytes: { type: integer, minimum: 0, description: Size of the answer. }
         text: { type: string, description: 'The answer, when it is UTF-8.' }
         base64: { type: string, contentEncoding: base64, description: The answer. }
-        error: { type: string, description: 'Why there is no answer, for people.' }
-        detour: { type: string, description: 'The third member, if the answer has come through one.' }
+        error: { type: string, description: The human-readable reason why there is no answer. }
+        detour: { type: string, description: 'The third member that relayed the answer, if any.' }
     QueryEnd:
       type: object
       description: The last line of a stream of answers.
@@ -6073,7 +6588,7 @@ components:
       properties:
         silent:
           type: array
-          description: The members that were asked and did not answer.
+          description: The members that were queried and did not answer.
           items: { type: string }
     QueryResult:
       type: object
@@ -6090,7 +6605,7 @@ components:
           items: { $ref: '#/components/schemas/QueryAnswer' }
         silent:
           type: array
-          description: The members that were asked and did not answer.
+          description: The members that were queried and did not answer.
           items: { type: string }
     TakenQuery:
       type: object
@@ -6100,18 +6615,21 @@ components:
           type: string
           description: 'The id of this lease, for the answer. It cannot be guessed.'
         name: { type: string }
-        from: { type: string, description: The member that asks. }
+        from: { type: string, description: The member that sent the query. }
         deadline:
           type: [string, 'null']
           format: date-time
-          description: When the asker stops waiting, if known.
+          description: When the sender stops waiting, if known.
         attempt:
           type: integer
           minimum: 1
           maximum: 3
-          description: 'How often the query has been leased, this time included.'
+          description: How many times the query has been leased, including this time.
         leaseUntil: { type: string, format: date-time }
-        limit: { type: integer, minimum: 0, description: The most bytes that the answer may have. }
+        limit:
+          type: integer
+          minimum: 0
+          description: The maximum size of the answer, in bytes.
         bytes: { type: integer, minimum: 0, description: Size of the payload. }
         text: { type: string, description: 'The payload, if it is UTF-8.' }
         base64: { type: string, contentEncoding: base64, description: The payload. }
@@ -6125,7 +6643,9 @@ components:
         result: { $ref: '#/components/schemas/RecipientResult' }
     ServiceName:
       type: string
-      description: A DNS label. Capitals count as small letters.
+      description: >-
+        A DNS label: 1 to 63 letters, digits and hyphens, without a hyphen at either end. Case is
+        ignored.
       pattern: '^[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?$'
     Certificate:
       type: object
@@ -6136,71 +6656,123 @@ components:
           type: string
           description: '`file` for `--public-cert`, `acme` for `--public-acme`, or `none`.'
         state: { type: string, description: '`valid`, `expired` or `missing`.' }
-        file: { type: string, description: The path of a certificate of `--public-cert`. }
+        file: { type: string, description: The path of a certificate from `--public-cert`. }
         issuer: { type: string }
         fingerprint: { type: string, description: 'The SHA-256, in hexadecimal.' }
         expiresAt: { type: string, format: date-time }
         untrusted:
           type: boolean
-          description: True if no known root vouches for it, and it is not the host's only file.
+          description: >-
+            True if it does not chain to a known root, and is not the hostname's only certificate
+            file.
         trialIssuer:
           type: string
-          description: The issuer of the present CA's certificate, if a better one is served.
+          description: >-
+            The issuer of the current CA's certificate, if a better one is served instead.
         orderedFingerprint:
           type: string
-          description: The fingerprint of the present CA's certificate, served or not.
+          description: The fingerprint of the current CA's certificate, whether or not it is served.
         nextOrderAt:
           type: string
           format: date-time
           description: The next renewal, or the next attempt after a failure.
-        orderedBy: { type: string, description: 'The gateway that orders now, or is about to.' }
+        orderedBy: { type: string, description: 'The gateway that is ordering it, or is about to.' }
         gateways:
           type: array
           description: >-
-            The live gateways that have this certificate. Missing for a file, because the files of
+            The live gateways that have this certificate. Absent for a file, because the files of
             other gateways are not known.
           items: { type: string }
         error:
           type: string
-          description: Why no certificate could be got or renewed, in the CA's words if it has any.
-        failedBy: { type: string, description: The gateway whose order has had that error. }
+          description: >-
+            Why the certificate could not be obtained or renewed, with the CA's message if there is
+            one.
+        failedBy: { type: string, description: The gateway whose order failed with that error. }
         failingSince: { type: string, format: date-time }
         testFailure:
           type: string
           description: Why a gateway could not fetch a challenge itself.
-        advice: { type: string, description: The next step. }
+        advice: { type: string, description: What to do next. }
 
     TrafficRow:
       type: object
-      required: [service, requests, errors, perSecond]
+      required: [service, requests, errors, refused, perSecond]
       properties:
         service: { type: string }
-        member: { type: string, description: Missing for a service as a whole. }
-        id: { type: string, description: Missing if the instance has no id. }
-        requests: { type: integer, format: int64 }
-        errors: { type: integer, format: int64 }
+        member: { type: string, description: Absent for a service as a whole. }
+        id: { type: string, description: Absent if the instance has no id. }
+        requests:
+          type: integer
+          format: int64
+          description: >-
+            A WebSocket, an event stream or a forwarded connection is counted when it begins. A
+            restart resets a node's counts.
+        errors:
+          type: integer
+          format: int64
+          description: >-
+            Responses with 5xx, interrupted responses, failed connections, and requests that pingd
+            rejected itself, for example because there was no healthy instance.
         refused:
           type: integer
           format: int64
-          description: Responses with 4xx. Missing if an earlier release has relayed some requests.
+          description: Responses with 4xx.
+        redirected: { type: integer, format: int64, description: Responses with 3xx except 304. }
+        abandoned:
+          type: integer
+          format: int64
+          description: Requests whose client disconnected or stalled before the response began.
         perSecond: { type: number }
         p50Ms:
           type: number
-          description: The time within which half of the responses began. Missing without any.
-        p99Ms: { type: number, description: The same for 99% of the responses. }
+          description: >-
+            The median latency until the response began. Absent if there were no responses.
+        p99Ms:
+          type: number
+          description: >-
+            The 99th percentile of that latency. It is rounded up, so it may be a third too high.
+            Only the application's responses count.
     SiteTraffic:
       type: object
       required: [site, gateways, inMaintenance, figures]
       properties:
         site:
           type: string
-          description: The host, with its prefix if the service has only one there.
-        gateways: { type: array, description: Those that publish it., items: { type: string } }
+          description: The hostname, with its path prefix if the service has only one there.
+        gateways:
+          type: array
+          description: The gateways that publish the site.
+          items: { type: string }
         inMaintenance:
           type: array
-          description: Those that show the page for maintenance instead.
+          description: The gateways that show the maintenance page instead.
           items: { type: string }
         figures: { $ref: '#/components/schemas/TrafficRow' }
+    LoggedRequest:
+      type: object
+      required: [at, gateway, failed, durationMs, repeated]
+      properties:
+        at: { type: string, format: date-time, description: When the request ended. }
+        gateway: { type: string }
+        failed: { type: boolean, description: False if it was only slow. }
+        host:
+          type: string
+          description: Absent for a TCP connection, as are the next two fields.
+        method: { type: string }
+        path: { type: string, description: 'The path without the query, truncated to 256 bytes.' }
+        status: { type: integer, description: Absent if the client received no response. }
+        durationMs:
+          type: number
+          description: The time until the response began, or until the request ended without one.
+        site: { type: string }
+        service: { type: string }
+        member: { type: string, description: Absent if the request did not reach an instance. }
+        instance: { type: string }
+        requestId: { type: string }
+        error: { type: string, description: 'As in the access log, or `redirect-loop`.' }
+        reason: { type: string }
+        repeated: { type: boolean, description: True for an attempt that was retried elsewhere. }
     FailedRequest:
       type: object
       required: [at, gateway, service, code, repeated]
@@ -6208,12 +6780,14 @@ components:
         at: { type: string, format: date-time }
         gateway: { type: string }
         service: { type: string }
-        site: { type: string, description: Missing if the client was no visitor. }
-        member: { type: string, description: Missing if the request has reached no instance. }
-        id: { type: string, description: Missing if the instance has no id. }
+        site:
+          type: string
+          description: Absent if the request did not come through a public listener.
+        member: { type: string, description: Absent if the request did not reach an instance. }
+        id: { type: string, description: Absent if the instance has no id. }
         code: { type: string, description: "An error code, or the application's `status 500`." }
         reason: { type: string }
-        repeated: { type: boolean, description: Whether the request was tried again afterwards. }
+        repeated: { type: boolean, description: Whether the request was retried afterwards. }
 
     Service:
       type: object
@@ -6223,12 +6797,15 @@ components:
         healthy: { type: integer, description: The number of healthy instances. }
         instances:
           type: array
-          description: Sorted by the names of their members, and then by id.
+          description: Sorted by member name, and then by id.
           items: { $ref: '#/components/schemas/Instance' }
         notKnown:
           type: array
-          description: Up to 20 members that may have other instances than these; usually missing.
+          description: Up to 20 members that may have other instances than these. Usually absent.
           items: { type: string }
+        complete:
+          type: boolean
+          description: In `GET /services/{name}`, the same as in `GET /services`.
     Instance:
       type: object
       description: One instance of a service.
@@ -6237,43 +6814,58 @@ components:
         member: { type: string }
         health:
           type: string
-          description: >-
-            `healthy`, `starting`, `failing`, `draining` or `unknown`; or `suspect`, `dead` or
-            `left` if the member is. In an event also `removed`. A client must accept others.
-        since: { type: string, format: date-time, description: When that health began. }
-        reason: { type: string, description: Why the instance gets no requests. }
+          description: |
+            `healthy`, `starting`, `failing`, `draining` or `unknown`; or the member's state, if
+            that is `suspect`, `dead` or `left`. In an event, it can also be `removed`. Clients must
+            accept other values.
+
+            An instance is `starting` until its first check has completed; a registered one has a
+            minute to pass it. It is `failing` as soon as a connection is refused, or after three
+            failed checks in a row, and `healthy` again after two successful checks. `unknown`
+            stands for a state from a later release.
+        since: { type: string, format: date-time, description: When the health last changed. }
+        reason: { type: string, description: Why the instance receives no requests. }
         scheme: { type: string, description: '`http`, `https` or `tcp`.' }
         address:
           type: string
           description: >-
-            `host:port` at which other machines reach the application without the proxy; missing if
-            only its member does.
+            The `host:port` at which other hosts can reach the application without the proxy. Absent
+            if only its own member can reach it.
         id:
           type: string
           description: >-
-            Unique among the member's instances of the service; missing if the member names no
-            instance.
+            Unique among the member's instances of the service. Absent if the member does not name
+            its instances. If the address has a hostname, each of its IP addresses is an instance,
+            with the ids `ID`, `ID-2` and so on. Drain and resume them together, by `ID`.
         weight:
           type: integer
-          description: Its share of the requests, from 1 to 10,000; missing if it is not known.
+          description: Its share of the requests, from 1 to 10,000. Absent if not known.
         tags: { type: array, items: { type: string } }
+        publish:
+          type: array
+          items: { type: string }
+          description: >-
+            The hostnames that it announces. `GET /status` reports any that is not served.
         note:
           type: string
           description: >-
-            A doubt, as a sentence. For example, the check passes only by a redirect, the resolver
-            is silent about the host name, or the entry stands for instances that are not known.
+            A caveat, in one sentence. For example, the check passes only through a redirect, the
+            DNS resolver does not respond for the hostname, or the entry represents instances that
+            are not known.
     OwnInstance:
       type: object
       required: [service, instance, open]
       properties:
         service: { type: string }
         instance: { $ref: '#/components/schemas/Instance' }
-        open: { type: integer, description: Requests that the node still relays to them. }
+        open:
+          type: integer
+          description: Requests that the node is still proxying to these instances.
         instances:
           type: array
           description: >-
-            All instances that were meant. `instance` is one that has not reached the wanted state,
-            or else the first.
+            All selected instances. `instance` is one that has not reached the requested state, or
+            else the first.
           items: { $ref: '#/components/schemas/Instance' }
     InstanceId:
       type: string
@@ -6290,11 +6882,13 @@ components:
         address:
           type: string
           description: >-
-            `http://`, `https://` or `tcp://`, an IP address or `localhost`, and a port. Or `file:` and
-            the whole path of a folder, which takes neither `check` nor `connections`.
+            `http://`, `https://` or `tcp://`, followed by an IP address or `localhost`, and a port.
+            For static files, use `file:` and the absolute path of a directory; `check` and
+            `connections` are then not allowed.
         fallback:
           type: string
-          description: The file that a folder serves for pages that it lacks, like `/index.html`.
+          description: >-
+            The file to serve for pages that are not in the directory, such as `/index.html`.
         weight:
           type: integer
           minimum: 1
@@ -6304,22 +6898,42 @@ components:
           type: array
           maxItems: 8
           items: { type: string, pattern: '^[!-+\--~]{1,63}$' }
+        publish:
+          type: array
+          maxItems: 16
+          items: { type: string, maxLength: 253 }
+          description: >-
+            Hostnames, such as `blog.example.com`, under which gateways serve the service until it
+            is retired. A gateway's `--public-domain` must allow them. See `docs/proxy/proxy.md`.
         connections:
           type: integer
           minimum: 1
           maximum: 65535
-          description: Most connections to the application. By default only `--proxy-streams` limits them.
+          description: >-
+            The maximum number of connections to the application. By default, only `--proxy-streams`
+            limits them.
         ttl:
           type: string
-          description: How long the registration lasts without a renewal, from `1s` to `24h`.
+          description: >-
+            How long the registration lasts without a renewal, from `1s` to `24h`. It starts again
+            when the node restarts.
         replace:
           type: boolean
-          description: Drain the node's older instances of the service once this one is healthy.
+          description: >-
+            Drain the node's older instances of the service once this one is healthy. A replaced
+            instance is removed after its last request. If it has a `ttl`, it stays until it is
+            deleted or expires, so that its owner can see `replacedBy`. An instance from the
+            settings stays drained until it is resumed or its address changes.
         replaceSettings:
           type: boolean
-          description: The same, but only for the instances of the settings.
+          description: >-
+            Like `replace`, but drains only the instances that are defined in the settings.
         endStreams: { $ref: '#/components/schemas/StreamTime' }
-        check: { type: string, description: The path or URL that a GET request checks. }
+        check:
+          type: string
+          description: >-
+            The path or URL for the health check's GET request. Without it, the first `GET /` must
+            return a status below 500.
         checkHost: { type: string, description: The `Host` of that request. }
         checkStatus: { type: string, description: 'The statuses that pass, like `200-299,401`.' }
         checkTimeout: { type: string, description: 'From `10ms` to `1h`.' }
@@ -6330,19 +6944,27 @@ components:
       properties:
         service: { type: string }
         instance: { $ref: '#/components/schemas/Instance' }
-        target: { type: string, description: The address to which the node relays requests. }
+        target: { type: string, description: The address to which the node proxies requests. }
         source: { type: string, description: '`settings` or `registration`.' }
-        open: { type: integer, description: Requests that the node relays to the instance. }
+        open: { type: integer, description: Requests that the node is proxying to the instance. }
         settled:
           type: boolean
-          description: It is healthy at its latest address, and all that it replaces has drained.
+          description: >-
+            Whether the instance is healthy at its latest address, and every instance that it
+            replaces has drained.
         stored:
           type: boolean
-          description: The journal has the registration or removal, so it outlasts a restart.
-        nextTarget: { type: string, description: A changed address that waits for its check. }
-        checkFailure: { type: string, description: Why the last check has failed. }
+          description: >-
+            Whether the registration or removal is in the journal, and so survives a restart.
+        nextTarget: { type: string, description: A new address that has not passed its check yet. }
+        checkFailure: { type: string, description: Why the last check failed. }
         replacedBy: { type: string, description: The id of the instance that has replaced it. }
         expires: { type: string, format: date-time }
+        notes:
+          type: array
+          items: { type: string }
+          description: >-
+            Why hostnames that this request added will not be served, in one sentence each.
     ServiceEvent:
       type: object
       description: The data of an event of type `service-update`.
@@ -6375,13 +6997,13 @@ components:
         receivedAt:
           type: string
           format: date-time
-          description: By the clock of this node.
+          description: The time by this node's clock.
         from:
           type: [string, 'null']
           description: >-
-            The member at the address that the packet came from, or this node itself. An address can
-            be forged. `null` for a stream, which does not name its sender, and for a packet from an
-            unknown address.
+            The member at the packet's source address, or this node itself. A source address can be
+            forged. `null` for a stream, which does not identify its sender, and for a packet from
+            an unknown address.
         via:
           type: string
           enum: [stream, lane, packet, local]
@@ -6390,7 +7012,9 @@ components:
         bytes: { type: integer, minimum: 0, description: Size of the payload. }
         key:
           type: string
-          description: Only in messages of the ping/pong demo, which have no field but these two.
+          description: >-
+            Only in messages of the ping/pong demo, which have no fields other than `key` and
+            `value`.
         value:
           type: integer
           format: int64
@@ -6420,22 +7044,24 @@ components:
                   attempt:
                     type: integer
                     minimum: 1
-                    description: How often the message has been handed out, this time included.
+                    description: How many times the message has been delivered, including this time.
         leaseUntil:
           type: [string, 'null']
           format: date-time
           description: >-
-            When the lease ends and other clients with that name can get the messages. Null without
-            messages.
+            When the lease expires, and other clients with this consumer name can receive the
+            messages. Null if there are no messages.
         behind:
           type: integer
           minimum: 0
-          description: Messages that the consumer has not had yet.
+          description: Messages that the consumer has not received yet.
         lost:
           type: integer
           minimum: 0
           description: >-
-            Messages that were deleted from the inbox before the consumer acknowledged them.
+            Messages that were deleted from the inbox before the consumer acknowledged them. For a
+            new consumer that is the first reader after such a loss, it counts all messages that
+            this inbox has deleted unread.
         dead:
           type: integer
           minimum: 0
@@ -6471,11 +7097,15 @@ components:
               attempts:
                 type: integer
                 minimum: 1
-                description: How often the message was handed out; 1 if it was damaged before that.
+                description: >-
+                  How many times the message was delivered; 1 if it was damaged before any delivery.
               message: { $ref: '#/components/schemas/Message' }
               damaged:
                 type: boolean
-                description: True if the payload is left out, because the message has failed its checksum.
+                description: >-
+                  True if the payload is omitted because the message failed its checksum. A damaged
+                  message cannot be retried, and readers other than consumers see a `gap` in its
+                  place.
     Consumers:
       type: object
       required: [consumers]
@@ -6491,33 +7121,34 @@ components:
                 type: integer
                 format: int64
                 minimum: 1
-                description: The number of the first message that the consumer has not had.
+                description: The number of the first message that the consumer has not received.
               leased:
                 type: integer
                 minimum: 0
-                description: Messages that the consumer has had but not acknowledged.
+                description: Messages that the consumer has received but not acknowledged.
               behind:
                 type: integer
                 minimum: 0
                 description: >-
-                  Messages that the consumer has not had. Pings count only if it reads them.
+                  Messages that the consumer has not received. Pings count only if it reads them.
               lost:
                 type: integer
                 format: int64
                 minimum: 0
                 description: >-
-                  Messages that were deleted before the consumer had acknowledged them, since it was
-                  created. Those that found no room among the dead letters count; pings do not.
+                  Messages that were deleted before the consumer acknowledged them, counted since
+                  its creation. This includes those for which there was no space among the dead
+                  letters, but not pings.
               topics:
                 type: array
                 items: { $ref: '#/components/schemas/Topic' }
-                description: Empty if the consumer gets all messages.
+                description: Empty if the consumer receives all messages.
               idleSeconds:
                 type: integer
                 minimum: 0
                 description: >-
-                  How long messages have waited without a request of the consumer. Missing if no
-                  message waits.
+                  How long messages have been waiting without a request from the consumer. Absent if
+                  no message is waiting.
 
     Outbox:
       type: object
@@ -6527,17 +7158,17 @@ components:
         bytes: { type: integer, format: int64, minimum: 0, description: Their size. }
         recipients:
           type: array
-          description: The members for which messages wait, sorted by name.
+          description: The members that have messages waiting, sorted by name.
           items: { $ref: '#/components/schemas/OutboxRecipient' }
         following:
           type: integer
           minimum: 0
-          description: With `to`, the copies that follow their key.
+          description: With `to`, the copies that were sent with `follow`.
         followingBytes: { type: integer, format: int64, minimum: 0, description: Their size. }
 
     JobId:
       type: string
-      description: The same in every attempt.
+      description: A job keeps its id across attempts.
       pattern: '^[0-9a-f]{32}$'
     JobDelay:
       type: string
@@ -6545,13 +7176,16 @@ components:
       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$'
     JobLifetime:
       type: string
-      description: From `1s` to `8760h`. The default is `168h`.
+      description: >-
+        From `1s` to `8760h`. The default is `168h`. A job normally expires within a second or two
+        of its deadline. Behind a large backlog with a longer `ttl`, expiry can take 50 s per
+        100,000 jobs, but no worker receives the job in that time.
       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$'
     JobBackoff:
       type: string
       description: >-
-        Up to `24h`; the default is `10s`. It doubles with each failure, up to an hour or its first
-        value. Each pause is between half of it and all of it.
+        Up to `24h`; the default is `10s`. The back-off doubles with each failure, up to an hour or
+        its initial value, whichever is longer. Each actual delay is between 50 % and 100 % of it.
       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$'
     JobAttempts:
       type: integer
@@ -6566,7 +7200,7 @@ components:
         text: { type: string, description: The payload is this text in UTF-8. }
         json:
           description: >-
-            The payload is this value, without white space. Null counts as missing if there is
+            The payload is this value, without white space. Null counts as absent if there is
             another payload.
         base64:
           type: string
@@ -6587,8 +7221,8 @@ components:
     JobAttributes:
       type: object
       description: >-
-        Texts beside the payload, with 64 KiB together. A name has 1 to 256 letters, digits, `.`, `-`
-        and `_`.
+        String values that accompany the payload, limited to 64 KiB in total. A name consists of 1
+        to 256 letters, digits, `.`, `-` and `_`.
       maxProperties: 16
       additionalProperties: { type: string }
     JobFailure:
@@ -6598,10 +7232,12 @@ components:
         attempt: { type: integer, minimum: 0 }
         at: { type: string, format: date-time }
         worker: { type: string }
-        error: { type: string, description: 'What the worker has said, or that its lease ran out.' }
+        error:
+          type: string
+          description: The error that the worker reported, or a note that its lease expired.
     JobFailures:
       type: array
-      description: The last three attempts that have failed, the oldest first.
+      description: The last three failed attempts, oldest first. A job that is `done` shows none.
       items: { $ref: '#/components/schemas/JobFailure' }
     Job:
       type: object
@@ -6613,14 +7249,29 @@ components:
           description: '`waiting`, `running`, `delayed`, `dead`, `damaged` or `done`.'
         cancelled:
           type: boolean
-          description: True if an operator has cancelled, purged or discarded the job; otherwise absent.
-        attempt: { type: integer, minimum: 0, description: The attempts that have begun. }
+          description: >-
+            True if an operator has cancelled, purged or discarded the job, or if it is a dead
+            letter that has moved to the `deadLetterQueue`. Otherwise absent.
+        attempt:
+          type: integer
+          minimum: 0
+          description: The number of attempts that have started.
         attempts: { $ref: '#/components/schemas/JobAttempts' }
-        addedAt: { type: string, format: date-time, description: Absent for a job of 0.5.0. }
+        addedAt:
+          type: string
+          format: date-time
+          description: >-
+            When the job was added. Absent if an early release stored the job without this time.
         ageSeconds: { type: integer, minimum: 0, description: The time since `addedAt`. }
-        dueAt: { type: string, format: date-time, description: From when a waiting or delayed job may run. }
-        worker: { type: string, description: Who has had the latest lease. }
-        runningSeconds: { type: integer, minimum: 0, description: The time since a running job was leased. }
+        dueAt:
+          type: string
+          format: date-time
+          description: When a waiting or delayed job becomes due.
+        worker: { type: string, description: The worker that held the latest lease. }
+        runningSeconds:
+          type: integer
+          minimum: 0
+          description: How long a running job has been leased.
         leaseEndsAt: { type: string, format: date-time }
         failures: { $ref: '#/components/schemas/JobFailures' }
         bytes: { type: integer, minimum: 0, description: The size of the payload. }
@@ -6630,18 +7281,21 @@ components:
         notKnown:
           type: array
           items: { type: string }
-          description: Members that may know a later state. A page has it once for all jobs.
+          description: >-
+            Members that may know a newer state. In a page, this appears once for all jobs.
     JobPage:
       type: object
       required: [queue, jobs, notKnown]
       properties:
         queue: { type: string }
         jobs: { type: array, items: { $ref: '#/components/schemas/Job' } }
-        after: { type: string, description: 'Set if there may be more: repeat the request with it.' }
+        after:
+          type: string
+          description: Present if there may be more jobs. Pass it as `after` to get the next page.
         notKnown:
           type: array
           items: { type: string }
-          description: Members that may have more jobs, and are away, did not answer or have 0.5.0.
+          description: Members that may have more jobs, but are down or did not respond.
     JobIds:
       type: object
       required: [ids]
@@ -6651,7 +7305,7 @@ components:
           type: array
           maxItems: 1000
           items: { $ref: '#/components/schemas/JobId' }
-          description: Ids of this queue's jobs. A single one needs no list.
+          description: Ids of jobs in this queue. A single id does not need a list.
     SteeredJobs:
       type: object
       required: [queue, done, unknown, notKnown]
@@ -6661,11 +7315,16 @@ components:
         unknown:
           type: array
           items: { type: string }
-          description: The ids of no job; for `run`, of no delayed job; for `free`, of no running one.
+          description: >-
+            The ids that match no job. For `run`, those that match no delayed job, and for `free`,
+            no running job.
         notKnown:
           type: array
           items: { type: string }
-          description: Members that could not be asked, and may have these jobs.
+          description: >-
+            Members that could not be reached, and may have these jobs. Such a member may continue
+            to lease out cancelled jobs until a member that knows of the change reaches it. If the
+            list is empty, no cancelled job starts.
     PurgeRequest:
       type: object
       additionalProperties: false
@@ -6674,45 +7333,79 @@ components:
           type: array
           minItems: 1
           items: { type: string, enum: [waiting, delayed, running] }
-          description: Which jobs; by default all three. A single state needs no list.
+          description: >-
+            The states of the jobs to delete; by default all three. A single state does not need a
+            list.
         cutoff:
           type: string
           format: date-time
-          description: Jobs that were added later stay; by default now. A time in the future gets 400.
+          description: >-
+            Jobs added after this time are kept. The default is now. A time in the future returns
+            400.
     PurgedJobs:
       type: object
-      required: [queue, deleted, more, notKnown]
+      required: [queue, deleted, more, cutoff, notKnown]
       properties:
         queue: { type: string }
         deleted: { type: integer, minimum: 0 }
-        more: { type: boolean, description: 'True if 10 s were not enough: repeat the request with this `cutoff`.' }
-        cutoff: { type: string, format: date-time, description: Jobs that were added later have stayed. }
+        more:
+          type: boolean
+          description: >-
+            True if the purge did not finish within 10 s. Repeat the request with this `cutoff`.
+        cutoff:
+          type: string
+          format: date-time
+          description: Jobs added after this time were kept.
         notKnown:
           type: array
           items: { type: string }
-          description: Members that could not be asked. A job that only they have stays.
+          description: >-
+            Members that could not be reached. A job that only they have is not deleted. Such a
+            member may continue to lease out purged jobs until a member that knows of the purge
+            reaches it. If the list is empty, no purged job starts.
     QueueSettings:
       type: object
-      description: A setting that is not made is absent.
+      description: A setting that has not been set is absent.
       required: [paused]
       properties:
-        lease: { type: string, description: For workers that name none. }
+        lease:
+          type: string
+          description: The lease duration for workers that do not specify one.
         delay: { type: string }
         ttl: { type: string }
         attempts: { $ref: '#/components/schemas/JobAttempts' }
         backoff: { type: string }
-        sqsWait: { type: string, description: How long a poll through SQS waits that names no time. }
-        maxWait: { type: string, description: How long a job may be due or run before that is a fault. }
-        paused: { type: boolean, description: Whether workers get no jobs. }
-        copies: { type: integer, minimum: 1, maximum: 2, description: 'After a change, the disks that have it.' }
+        sqsWait:
+          type: string
+          description: How long an SQS poll waits if it does not specify a time.
+        maxWait:
+          type: string
+          description: How long a job may be due or running before that is reported as a problem.
+        deadLetterQueue:
+          type: string
+          description: The queue to which dead letters move. SQS's `RedrivePolicy` sets it.
+        paused:
+          type: boolean
+          description: Whether the queue is paused, so that workers receive no jobs.
+        copies:
+          type: integer
+          minimum: 1
+          maximum: 2
+          description: After a change, the number of disks that store it.
         notKnown:
           type: array
           items: { type: string }
-          description: Members that could not be asked, and may use other settings. Absent within a queue.
+          description: >-
+            Members that could not be reached, and may use different settings. Such a member may
+            continue to lease out the jobs of a paused queue until a member that knows of the change
+            reaches it. If the list is empty, no such job starts. Absent when the settings are
+            nested in a queue.
         defaults: { $ref: '#/components/schemas/QueueDefaults' }
     QueueDefaults:
       type: object
-      description: What the node uses for a setting that is absent. It is left out within a queue.
+      description: >-
+        The values that the node uses for absent settings. Omitted when the settings are nested in a
+        queue.
       required: [lease, delay, ttl, attempts, backoff]
       properties:
         lease: { type: string }
@@ -6723,7 +7416,7 @@ components:
     QueueSettingsChange:
       type: object
       additionalProperties: false
-      description: The values have the ranges of a lease and of a job's options.
+      description: The values have the same ranges as a lease and a job's options.
       properties:
         lease: { type: [string, 'null'] }
         delay: { type: [string, 'null'] }
@@ -6742,9 +7435,14 @@ components:
           type: array
           maxItems: 1000
           items: { type: string }
-          description: Tokens that leases of this queue have returned. A single one needs no list.
-        error: { type: string, description: 'Why the attempt has failed. The first 1,024 bytes are kept.' }
-        retry: { type: boolean, default: true, description: 'With false, the jobs become dead letters at once.' }
+          description: Tokens from leases of this queue. A single token does not need a list.
+        error:
+          type: string
+          description: Why the attempt failed. The first 1,024 bytes are kept.
+        retry:
+          type: boolean
+          default: true
+          description: If false, the jobs become dead letters immediately.
     AddedJobs:
       type: object
       required: [queue, ids, copies]
@@ -6753,25 +7451,30 @@ components:
         ids:
           type: array
           items: { $ref: '#/components/schemas/JobId' }
-          description: One for each job, in their order.
+          description: One id for each job, in the order of the request.
         copies:
           type: integer
           minimum: 1
           maximum: 2
-          description: The disks that have every job; 1 if no second holder could be reached.
+          description: >-
+            The number of disks that store all the jobs; 1 if no second holder could be reached.
     LeasedJobs:
       type: object
       required: [queue, jobs]
       properties:
         queue: { type: string }
-        leaseSeconds: { type: number, description: How long the leases last; absent without jobs. }
+        leaseSeconds:
+          type: number
+          description: How long the leases last. Absent if there are no jobs.
         jobs: { type: array, items: { $ref: '#/components/schemas/LeasedJob' } }
     LeasedJob:
       type: object
       required: [id, token, attempt, attempts, bytes, base64]
       properties:
         id: { $ref: '#/components/schemas/JobId' }
-        token: { type: string, description: 'Names this lease in `ack`, `extend` and `release`.' }
+        token:
+          type: string
+          description: Identifies this lease in `ack`, `extend` and `release`.
         attempt: { type: integer, minimum: 1, description: 1 for the first attempt. }
         attempts: { $ref: '#/components/schemas/JobAttempts' }
         bytes: { type: integer, minimum: 0, description: The size of the payload. }
@@ -6779,7 +7482,11 @@ components:
         base64: { type: string, contentEncoding: base64, description: The payload. }
         json: { description: 'The payload, if it is JSON with at most 24 levels.' }
         attributes: { $ref: '#/components/schemas/JobAttributes' }
-        addedAt: { type: string, format: date-time, description: Absent for a job of 0.5.0. }
+        addedAt:
+          type: string
+          format: date-time
+          description: >-
+            When the job was added. Absent if an early release stored the job without this time.
     JobTokens:
       type: object
       required: [tokens]
@@ -6789,7 +7496,7 @@ components:
           type: array
           maxItems: 1000
           items: { type: string }
-          description: Tokens that leases of this queue have returned. A single one needs no list.
+          description: Tokens from leases of this queue. A single token does not need a list.
     JobTokensResult:
       type: object
       required: [done, expired]
@@ -6797,11 +7504,13 @@ components:
         done:
           type: integer
           minimum: 0
-          description: The tokens whose job was finished, or whose lease was extended or ended.
+          description: The tokens whose job was finished, or whose lease was extended or released.
         expired:
           type: array
           items: { type: string }
-          description: The tokens whose lease was over.
+          description: >-
+            The tokens whose lease is over, because the job has since been released, leased again,
+            finished or given up.
     DeadJobs:
       type: object
       required: [queue, jobs, dead, notKnown]
@@ -6811,25 +7520,37 @@ components:
         dead:
           type: integer
           minimum: 0
-          description: All dead letters of the queue.
+          description: The total number of dead letters in the queue.
         notKnown:
           type: array
           items: { type: string }
-          description: Members that may have more jobs, and are away or did not answer.
+          description: Members that may have more jobs, but are down or did not respond.
     DeadJob:
       type: object
-      required: [id, reason, attempts, diedAt, bytes, base64]
+      required: [id, reason, attempts, diedAt, bytes, base64, failures]
       properties:
         id: { $ref: '#/components/schemas/JobId' }
-        reason: { type: string, enum: [attempts, ttl], description: 'What has run out; `attempts` also for a job without a good copy.' }
-        attempts: { type: integer, minimum: 0, description: How often the job was leased. }
+        reason:
+          type: string
+          enum: [attempts, ttl]
+          description: >-
+            What the job ran out of. It is also `attempts` for a job without an intact copy.
+        attempts: { type: integer, minimum: 0, description: How many times the job was leased. }
         diedAt: { type: string, format: date-time }
         bytes: { type: integer, minimum: 0, description: The size of the payload. }
         text: { type: string, description: 'The payload, if it is UTF-8.' }
         base64: { type: string, contentEncoding: base64, description: The payload. }
-        givenUp: { type: boolean, description: 'True if a worker has ended the attempts with `"retry":false`.' }
-        damaged: { type: boolean, description: 'True if the payload is left out, because it has failed its check.' }
-        addedAt: { type: string, format: date-time, description: Absent for a job of 0.5.0. }
+        givenUp:
+          type: boolean
+          description: True if a worker stopped further attempts with `"retry":false`.
+        damaged:
+          type: boolean
+          description: True if the payload is omitted because it failed its checksum.
+        addedAt:
+          type: string
+          format: date-time
+          description: >-
+            When the job was added. Absent if an early release stored the job without this time.
         attributes: { $ref: '#/components/schemas/JobAttributes' }
         failures: { $ref: '#/components/schemas/JobFailures' }
     DeadJobsRequest:
@@ -6841,16 +7562,16 @@ components:
           type: array
           maxItems: 1000
           items: { $ref: '#/components/schemas/JobId' }
-          description: Ids of this queue's jobs. A single one needs no list.
+          description: Ids of jobs in this queue. A single id does not need a list.
         all:
           type: boolean
           description: >-
-            True for all dead letters. Such a request works for 10 s at most; if its response has
-            `after`, repeat it with that field.
+            True selects all dead letters. Such a request runs for at most 10 s. If its response
+            contains `after`, repeat the request with that field.
         after: { $ref: '#/components/schemas/JobId' }
     DeadJobsResult:
       type: object
-      required: [queue, done, unknown, left]
+      required: [queue, done, unknown, left, notKnown]
       properties:
         queue: { type: string }
         done:
@@ -6860,7 +7581,7 @@ components:
         unknown:
           type: array
           items: { type: string }
-          description: The given ids that name no dead letter.
+          description: The given ids that match no dead letter.
         left:
           type: integer
           minimum: 0
@@ -6868,7 +7589,9 @@ components:
         notKnown:
           type: array
           items: { type: string }
-          description: Members that may have more dead letters, and are away, did not answer or are moving jobs.
+          description: >-
+            Members that may have more dead letters, but are down, did not respond or are moving
+            jobs.
         after: { $ref: '#/components/schemas/JobId' }
     JobQueue:
       type: object
@@ -6878,15 +7601,15 @@ components:
         waiting:
           type: integer
           minimum: 0
-          description: Jobs that a worker could have now.
+          description: Jobs that are ready to be leased.
         running:
           type: integer
           minimum: 0
-          description: Jobs that a worker has.
+          description: Jobs that are leased to a worker.
         delayed:
           type: integer
           minimum: 0
-          description: Jobs whose delay, or whose pause after a failure, is not over.
+          description: Jobs that are waiting for their delay, or for the back-off after a failure.
         dead:
           type: integer
           minimum: 0
@@ -6898,11 +7621,11 @@ components:
         oldestSeconds:
           type: integer
           minimum: 0
-          description: How long the first waiting job has been due; absent if no job waits.
+          description: How long the first waiting job has been due. Absent if no job is waiting.
         workers:
           type: integer
           minimum: 0
-          description: Those that wait or have a lease, or did so in the last seconds.
+          description: Workers that are polling or hold a lease, or did so in the last few seconds.
         holders:
           type: array
           items: { type: string }
@@ -6912,12 +7635,15 @@ components:
           minimum: 0
           description: >-
             Jobs and dead letters that only one reachable member is known to have. A member that has
-            restarted must confirm its copies again; while both holders do, a job counts twice.
+            restarted must confirm its copies again. While both holders are doing so, a job counts
+            twice.
         bytes:
           type: integer
           format: int64
           minimum: 0
-          description: What counts towards `limitBytes`.
+          description: >-
+            The size that counts towards `limitBytes`. Each job counts with its payload, attributes
+            and errors, plus 256 bytes.
         limitBytes:
           type: integer
           format: int64
@@ -6926,13 +7652,17 @@ components:
         damaged:
           type: integer
           minimum: 1
-          description: Copies of jobs that have failed their check and are not repaired; absent without any.
-        lastError: { type: string, description: The latest error of a job that is failing or dead. }
+          description: >-
+            Copies of jobs that failed their checksum and have not been repaired. Absent if there
+            are none.
+        lastError:
+          type: string
+          description: The latest error of a failing or dead job. Requires the permission `read`.
         settings: { $ref: '#/components/schemas/QueueSettings' }
         notKnown:
           type: array
           items: { type: string }
-          description: As in `GET /queues`, which has it once for all queues.
+          description: The same as in `GET /queues`, where it appears once for all queues.
     QueueList:
       type: object
       required: [queues, notKnown]
@@ -6941,7 +7671,10 @@ components:
         notKnown:
           type: array
           items: { type: string }
-          description: Members that may have more jobs, and are away, did not answer or are moving jobs.
+          description: >-
+            Members that may have more jobs, but are down, did not respond or are moving jobs. It
+            also lists a holder that has returned, until that holder has caught up with what was
+            done without it.
     Holding:
       type: object
       required: [holding, jobs, onlyHere]
@@ -6950,14 +7683,19 @@ components:
         jobs:
           type: integer
           minimum: 0
-          description: The jobs and dead letters on this node's disk.
+          description: >-
+            The jobs and dead letters on this node's disk. After a drain, they stay there as second
+            copies while only one other member holds queues.
         onlyHere:
           type: integer
           minimum: 0
-          description: Those of them that no other reachable member has, unless it is drained too.
+          description: >-
+            How many of those jobs have no copy at another reachable member. They would be lost with
+            this disk. Copies at drained members do not count.
         wasHolding:
           type: boolean
-          description: After a resume, whether the node held queues before, so that nothing changed.
+          description: >-
+            After a resume, true if the node was already holding queues, so that nothing changed.
     Stranded:
       type: object
       required: [inbox, deadLetters, outbox]
@@ -6965,24 +7703,26 @@ components:
         inbox:
           type: integer
           minimum: 0
-          description: Messages that wait for a reader.
+          description: Messages that are waiting for a reader.
         deadLetters: { type: integer, minimum: 0 }
         outbox:
           type: integer
           minimum: 0
-          description: Copies of durable messages that wait for their recipient.
+          description: Copies of durable messages that are waiting for their recipient.
         jobs:
           type: integer
           minimum: 0
-          description: Jobs of queues that no other member has, or could take.
+          description: Jobs that no other member has or could take over.
         jobsAtDrained:
           type: integer
           minimum: 1
-          description: Further jobs, whose only other copy is at a drained member. Absent without any.
+          description: >-
+            Additional jobs whose only other copy is at a drained member. Absent if there are none.
         queueSettings:
           type: array
           items: { type: string }
-          description: The queues whose settings no other holder can take. Absent without any.
+          description: >-
+            The queues whose settings no other holder can take over. Absent if there are none.
 
     ForgetPreview:
       type: object
@@ -6992,18 +7732,21 @@ components:
         listed: { type: boolean, description: Whether this node lists the member. }
         outboxes:
           type: array
-          description: The nodes at which durable messages wait for the member, sorted by name.
+          description: >-
+            The nodes at which durable messages are waiting for the member, sorted by name.
           items: { $ref: '#/components/schemas/ForgetPreviewOutbox' }
         notKnown:
           type: array
-          description: The nodes that have not told what waits there.
+          description: The nodes that did not report their waiting messages.
           items: { type: string }
         mayHaveJobs:
           type: boolean
           description: Whether the member has died or stopped without handing its jobs over.
         undone:
           type: array
-          description: Where the member stays, such as in Consul's WAN pool, a sentence each.
+          description: >-
+            Where the member would remain listed, such as in Consul's WAN pool, in one sentence
+            each.
           items: { type: string }
 
     ForgetPreviewOutbox:
@@ -7018,7 +7761,7 @@ components:
         kept:
           type: integer
           minimum: 0
-          description: Messages that follow their key, and go on waiting for another owner.
+          description: Messages sent with `follow`, which would continue to wait for another owner.
 
     ConsumerPreview:
       type: object
@@ -7028,22 +7771,28 @@ components:
         discarded:
           type: integer
           minimum: 0
-          description: Messages that it has not acknowledged, and that would not be kept for it.
+          description: >-
+            Messages that the consumer has not acknowledged, and that would no longer be kept for
+            it.
         leased:
           type: integer
           minimum: 0
-          description: Those of them that it has taken; a running worker gets only the others.
+          description: >-
+            How many of those it has leased. A running worker would receive only the others.
         kept:
           type: integer
           minimum: 0
-          description: Durable messages that no reader has fetched, and that would go on waiting.
+          description: Durable messages that no reader has fetched, and that would continue to wait.
         repeated:
           type: integer
           minimum: 0
-          description: Stored messages that it has passed, and that a later consumer of its name would get.
+          description: >-
+            Stored messages that the consumer has already passed, and that a later consumer with
+            this name would receive.
         inUse:
           type: boolean
-          description: Whether a worker runs under this name; that worker would repeat nothing.
+          description: >-
+            Whether a worker is running under this name. That worker would receive nothing twice.
 
     BulkResult:
       type: object
@@ -7057,8 +7806,12 @@ components:
         left:
           type: integer
           minimum: 0
-          description: The selected letters that are still dead letters.
-        through: { type: integer, format: int64, minimum: 0, description: The highest selected number. }
+          description: How many of the selected dead letters remain.
+        through:
+          type: integer
+          format: int64
+          minimum: 0
+          description: The highest number that was selected.
 
     OutboxRecipient:
       type: object
@@ -7069,7 +7822,7 @@ components:
         bytes:
           type: integer
           minimum: 0
-          description: The payloads, the names, and 64 bytes for each message.
+          description: The size of the payloads and names, plus 64 bytes for each message.
         ageSeconds:
           type: integer
           minimum: 0
@@ -7077,16 +7830,19 @@ components:
         expiresAt:
           type: string
           format: date-time
-          description: When the `ttl` of the oldest message ends.
+          description: When the `ttl` of the oldest message expires; the year 9999 if it has none.
         reason: { $ref: '#/components/schemas/OutboxReason' }
 
     OutboxReason:
       type: string
-      description: >-
-        Why durable messages wait. `sending`: they are on their way. `member-away`: the member is
-        dead or has left. `inbox-full`: its inbox is full of messages that wait for their reader.
-        `not-confirmed`: it counts as alive, but cannot be reached or cannot store them. Later
-        versions may add reasons.
+      description: |
+        Why durable messages are waiting. Later versions may add reasons.
+
+        - `sending`: they are in transit.
+        - `member-away`: the member is dead or has left.
+        - `inbox-full`: its inbox is full of unread messages.
+        - `unread`: it has no data directory, and confirms messages only when they are read.
+        - `not-confirmed`: it is considered alive, but cannot be reached or cannot store them.
       example: member-away
 
     Cancelled:
@@ -7107,14 +7863,14 @@ components:
           type: integer
           format: int64
           minimum: 1
-          description: One more than the number for the next `after`.
+          description: Subtract one from this to get the `after` for the next request.
         oldest:
           type: integer
           format: int64
           minimum: 1
           description: >-
             The number of the oldest message in the inbox, or of the next one if the inbox is empty.
-        gap: { type: boolean, description: Whether requested messages are no longer there. }
+        gap: { type: boolean, description: Whether any requested messages are no longer available. }
     MemberEvent:
       type: object
       description: The data of an event about a member.
@@ -7127,13 +7883,16 @@ components:
       description: The data of an event of type `gap`.
       required: [reason]
       properties:
-        reason: { type: string, enum: [forgotten, too-slow, restarted, unknown-number] }
+        reason: { type: string, enum: [forgotten, too-slow, restarted, unknown-number, new] }
         first: { type: integer, format: int64, description: The first number that is missing. }
         last: { type: integer, format: int64, description: The last number that is missing. }
         undelivered:
           type: boolean
-          description: True if the gap stands for user events that may never have reached this node.
-        from: { type: string, description: 'The member that has sent these, if that is known.' }
+          description: >-
+            True if the gap represents user events that may never have reached this node. Either
+            their sender dropped them, or a member died, returned after being declared dead, or was
+            removed from the list.
+        from: { type: string, description: 'The member that sent those events, if known.' }
     BroadcastRequest:
       type: object
       description: 'Exactly one payload: `key` with `value`, `text`, `json` or `base64`.'
@@ -7141,16 +7900,16 @@ components:
       properties:
         key:
           type: string
-          description: 'The payload is `{"key":…,"value":…}`, in Go''s formatting.'
+          description: The payload is `{"key":…,"value":…}`, formatted as Go would.
         value:
           type: integer
           format: int64
           minimum: 0
-          description: 'With `key`: only digits, up to 2^64-1.'
+          description: Used with `key`. Digits only, up to 2^64-1.
         text: { type: string, description: The payload is this text in UTF-8. }
         json:
           description: >-
-            The payload is this value, without white space. Null counts as missing if there is
+            The payload is this value, without white space. Null counts as absent if there is
             another payload.
         base64:
           type: string
@@ -7169,11 +7928,11 @@ components:
           description: The other members that are alive or suspect.
     MessageID:
       type: string
-      description: A ULID. In a durable batch, a dot and the number of the line follow.
+      description: A ULID. In a durable batch, it is followed by a dot and the line number.
       pattern: '^[0-7][0-9A-HJKMNP-TV-Z]{25}(\.[0-9]+)?$'
     ClusterStatus:
       type: object
-      required: [ok, at, node, counts, findings]
+      required: [ok, verdict, unchecked, unseen, at, node, counts, findings, promises]
       properties:
         ok: { type: boolean, description: Whether the verdict is `well`. }
         verdict: { $ref: '#/components/schemas/Verdict' }
@@ -7184,19 +7943,33 @@ components:
         unseen:
           type: array
           description: >-
-            What the verdict does not cover, each in a sentence, such as facts that a member of an
-            earlier release cannot give.
+            What the verdict does not cover, each in a sentence.
           items: { type: string }
         promises:
           type: array
           description: >-
-            The table from which the verdict follows. It has up to 50 rows of each subject, the
-            worst first, and one more that stands for the rest.
+            The promises from which the verdict follows. There are up to 50 for each subject, worst
+            first, plus one that summarises the rest.
           items: { $ref: '#/components/schemas/HealthPromise' }
         at: { type: string, format: date-time }
+        traffic:
+          type: object
+          description: >-
+            The requests of the last minute, as in `GET /traffic`. Absent if there are no sites.
+          required: [sites, omitted, notKnown]
+          properties:
+            sites:
+              type: array
+              description: Up to 20 sites, worst first.
+              items: { $ref: '#/components/schemas/SiteTraffic' }
+            omitted: { type: integer, description: How many more sites there are. }
+            notKnown:
+              type: array
+              description: The gateways whose requests are missing.
+              items: { type: string }
         node:
           type: object
-          description: The node that responds.
+          description: The responding node.
           required: [name, version, address, uptimeSeconds, healthScore, ready]
           properties:
             name: { type: string }
@@ -7213,24 +7986,25 @@ components:
         reports:
           type: object
           description: >-
-            Whose findings the answer has, among the members that are alive. Missing with `local`,
-            and from an observer.
+            Which live members' findings are included in the response. Absent with `local`, and at
+            an observer.
           required: [current, older, missing, unable]
           properties:
             current:
               type: integer
-              description: How many members' findings are current, this node's too.
+              description: The number of members whose findings are current, including this node.
             older:
               type: array
-              description: Those of them that run an earlier release, and tell only of themselves.
+              description: The members with the finding `member-too-old`.
               items: { type: string }
             missing:
               type: array
-              description: The members whose findings are old or missing.
+              description: The members whose findings are stale or missing.
               items: { type: string }
             unable:
               type: integer
-              description: How many members report no findings, such as other programs.
+              description: >-
+                The number of members that cannot report findings, such as those that are not pingd.
         counts:
           type: object
           description: The number of members in each state.
@@ -7246,12 +8020,12 @@ components:
     Verdict:
       type: string
       description: >-
-        `wrong`: a promise is broken, and an error or a warning says why. `unknown`: something is
-        recovering, or could not be checked. `well`: every promise was seen to hold.
+        `wrong`: a promise is broken, and an error or a warning explains why. `unknown`: something
+        is recovering, or could not be checked. `well`: every promise was observed to hold.
       enum: [well, wrong, unknown]
     HealthPromise:
       type: object
-      description: One thing that `well` stands for, and what was seen of it.
+      description: One condition for the verdict `well`, and what was observed about it.
       required: [subject, state, wanted, seen, ageSeconds, findings]
       properties:
         subject:
@@ -7263,28 +8037,28 @@ components:
         name:
           type: string
           description: >-
-            The host, the service, the queue or the stopped member. Missing if the row is about all
-            of its subject.
+            The hostname, service, queue or stopped member. Absent if the promise covers its whole
+            subject.
         state:
           type: string
           description: >-
-            `kept`: what is wanted was seen. `recovering`: it does not hold, and that is no warning
-            yet. `broken`: an error or a warning says why it does not hold.
+            `kept`: the condition was observed to hold. `recovering`: it does not hold, but there is
+            no warning yet. `broken`: it does not hold, and an error or a warning explains why.
           enum: [kept, unknown, recovering, broken]
         wanted: { type: string, description: 'What must hold, in a sentence.' }
-        seen: { type: string, description: 'What was seen, in a sentence.' }
+        seen: { type: string, description: 'What was observed, in a sentence.' }
         ageSeconds:
           type: number
           format: double
           minimum: 0
-          description: How old that knowledge is.
+          description: The age of that observation.
         findings:
           type: array
           description: The codes of the errors and warnings that break the promise.
           items: { type: string }
         count:
           type: integer
-          description: The number of rows for which this one stands in a long table.
+          description: The number of promises that this entry summarises in a long list.
     Finding:
       type: object
       description: A problem, or a note.
@@ -7293,7 +8067,7 @@ components:
         code:
           type: string
           description: >-
-            The kind of finding. `docs/operate/findings.md` has a section for each. Later versions
+            The kind of finding. `docs/reference/findings.md` has a section for each. Later versions
             may add more.
           examples: [process-ended]
         severity:
@@ -7305,7 +8079,7 @@ components:
           description: 'The member that has the problem, if it is a single one.'
         members:
           type: array
-          description: 'The members, if the problem lies between two, or concerns a group.'
+          description: The members, if the problem is between two of them or affects a group.
           items: { type: string }
         subject:
           type: string
@@ -7321,18 +8095,20 @@ components:
           items: { type: string }
         reportedBy:
           type: array
-          description: The other members that have found it; missing if only this node has.
+          description: The other members that reported it. Absent if only this node did.
           items: { type: string }
         reportedAt:
           type: string
           format: date-time
-          description: When another member told these words; missing if they are this node's.
+          description: >-
+            When another member reported this text. Absent if the text is this node's own.
         omitted:
           type: integer
-          description: The further findings of this kind that the response leaves out, if any.
+          description: >-
+            The number of additional findings of this kind that the response omits, if any.
     Examination:
       type: object
-      required: [ok, at, asked, answered, silent, findings]
+      required: [ok, verdict, unchecked, unseen, at, asked, answered, silent, findings, promises]
       properties:
         ok: { type: boolean, description: Whether the verdict is `well`. }
         verdict: { $ref: '#/components/schemas/Verdict' }
@@ -7343,24 +8119,23 @@ components:
         unseen:
           type: array
           description: >-
-            What the verdict does not cover, each in a sentence, such as facts that a member of an
-            earlier release cannot give.
+            What the verdict does not cover, each in a sentence.
           items: { type: string }
         promises:
           type: array
           description: >-
-            The table from which the verdict follows. It has up to 50 rows of each subject, the
-            worst first, and one more that stands for the rest.
+            The promises from which the verdict follows. There are up to 50 for each subject, worst
+            first, plus one that summarises the rest.
           items: { $ref: '#/components/schemas/HealthPromise' }
         at: { type: string, format: date-time }
         asked:
           type: integer
           minimum: 1
-          description: 'The number of members that were asked, this node included.'
+          description: The number of members that were queried, including this node.
         answered: { type: integer, minimum: 1 }
         silent:
           type: array
-          description: Members that did not answer.
+          description: Members that did not respond.
           items:
             type: object
             required: [member, reason]
@@ -7371,12 +8146,12 @@ components:
           type: integer
           format: int64
           minimum: 0
-          description: Pairs of living members that were tested in one direction at least.
+          description: Pairs of live members that were tested in at least one direction.
         pairs:
           type: integer
           format: int64
           minimum: 0
-          description: All pairs of living members.
+          description: All pairs of live members.
         findings:
           type: array
           items: { $ref: '#/components/schemas/Finding' }
@@ -7386,7 +8161,7 @@ components:
           items: { $ref: '#/components/schemas/TestedLink' }
     TestedLink:
       type: object
-      description: What one member has measured when it tested its link to another.
+      description: What one member measured when it tested its link to another.
       required: [from, to, state, smallPings, largePings, segments, connection, bulk]
       properties:
         from: { type: string }
@@ -7398,7 +8173,7 @@ components:
           type: number
           format: double
           minimum: 0
-          description: 'The shortest round trip over UDP or over TCP, whichever is longer.'
+          description: The minimum round-trip time over UDP or over TCP, whichever is longer.
         smallPings: { $ref: '#/components/schemas/PacketCount' }
         largePings: { $ref: '#/components/schemas/PacketCount' }
         segments: { $ref: '#/components/schemas/PacketCount' }
@@ -7440,7 +8215,7 @@ components:
           type: string
           description: 'The address at which the node accepts packets and streams, `ip:port`.'
         http: { type: string, description: 'The address of this API, `ip:port` or `unix:/path`.' }
-        tls: { type: boolean, description: True if this API uses TLS; otherwise missing. }
+        tls: { type: boolean, description: True if this API uses TLS; otherwise absent. }
         uptimeSeconds: { type: number, format: double, minimum: 0 }
         incarnation: { type: integer, format: int64, minimum: 0, maximum: 4294967295 }
         healthScore:
@@ -7454,24 +8229,28 @@ components:
         leaving: { type: boolean }
         observes:
           type: array
-          description: The addresses of `--observe`; missing at a member.
+          description: The addresses from `--observe`. Absent if the node is a member.
           items: { type: string }
         permissions:
           type: array
-          description: What the client may do, with its token if one is needed.
+          description: The client's permissions, from its token, certificate or local user.
           items: { type: string, enum: [read, send, operate] }
         counters:
           type: object
-          description: >-
-            Counters by name. They only grow. Names that begin with `http-` belong to the API, and
-            those with `proxy-` to the proxy. These count what a limit of the API has refused or
-            ended: `http-connections-refused`, `http-connections-refused-for-address`,
-            `http-timeouts`, `http-idle-timeouts`, `http-write-stalls`, `http-bodies-cut-off`,
+          description: |
+            Counters by name, which only increase. Names that begin with `http-` belong to the API,
+            and those with `proxy-` to the proxy. User events always appear as totals under the name
+            `*`, as in `user-events-published-*`. `GET /metrics` shows their names to a client with
+            the permission `read`.
+
+            These count what the API's limits have rejected or closed: `http-connections-refused`,
+            `http-connections-refused-for-address`, `http-timeouts`, `http-idle-timeouts`,
+            `http-write-stalls`, `http-bodies-cut-off`, `http-connections-cut-for-memory`,
             `http-pipelines-held`, `http-faults-REASON`.
           additionalProperties: { type: integer, format: int64, minimum: 0 }
         queues:
           type: object
-          description: The present lengths of the queues, by name.
+          description: The current lengths of the queues, by name.
           additionalProperties: { type: integer, format: int64, minimum: 0 }
     JoinRequest:
       type: object
@@ -7484,8 +8263,14 @@ components:
           maxItems: 100
           items: { $ref: '#/components/schemas/JoinAddress' }
           description: >-
-            `[name/]host[:port]`. The default port is the node's own. A single address needs no
-            list.
+            `[name/]host[:port]`. The default port is the node's own. A single address does not need
+            a list.
+        key:
+          type: string
+          contentEncoding: base64
+          description: The cluster's key, which is the part of an invitation before the `@`.
+          pattern: >-
+            ^([A-Za-z0-9+/]{21}[AQgw]==|[A-Za-z0-9+/]{32}|[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=)$
         timeout: { $ref: '#/components/schemas/SendTimeout' }
     JoinAddress:
       type: string
@@ -7505,20 +8290,20 @@ components:
       properties:
         address: { type: string, description: The address as it was given. }
         status: { type: string, enum: [joined, failed] }
-        error: { type: string, description: 'The error, for people.' }
+        error: { type: string, description: The human-readable error. }
     Owner:
       type: object
       required: [key, owner, self, candidates, version, member]
       properties:
         key: { type: string }
         owner: { type: string, description: The member's name. }
-        self: { type: boolean, description: Whether the owner is the node that responds. }
+        self: { type: boolean, description: Whether the owner is the responding node. }
         candidates:
           type: integer
           minimum: 1
           description: >-
             The number of members that could own the key: those that are alive or suspect and have
-            the tags; with `service`, the healthy instances among them.
+            the tags. With `service`, it counts the healthy instances among them.
         version:
           type: integer
           format: int64
@@ -7527,7 +8312,7 @@ components:
         member: { $ref: '#/components/schemas/Member' }
         owners:
           type: array
-          description: 'With `count`: the owner, then the members that would follow it.'
+          description: With `count`, the owner followed by the members that would succeed it.
           items: { $ref: '#/components/schemas/Member' }
     KeyRequest:
       type: object
@@ -7541,16 +8326,21 @@ components:
           description: 'With `install`: 16, 24 or 32 bytes.'
           pattern: >-
             ^([A-Za-z0-9+/]{21}[AQgw]==|[A-Za-z0-9+/]{32}|[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=)$
-        id: { type: string, description: 'With `use`: the name of the key.' }
+        id: { type: string, description: 'With `use`: the key''s id.' }
     Keys:
       type: object
       required: [keys, saved]
       properties:
         keys: { $ref: '#/components/schemas/Keyring' }
         saved: { type: boolean, description: Whether changes survive a restart. }
+        file:
+          type: string
+          description: >-
+            The file on the node's host that stores its keys, which `pingctl invite` reads. Absent
+            if they are not stored in a file.
     Keyring:
       type: array
-      description: The keys, the primary first.
+      description: The keys, with the primary first.
       items:
         type: object
         required: [id, primary, bits]
@@ -7560,7 +8350,7 @@ components:
           bits: { type: integer, enum: [128, 192, 256] }
     ClusterKeys:
       type: object
-      required: [complete, members, dead]
+      required: [complete, members, dead, left]
       properties:
         id:
           type: string
@@ -7578,29 +8368,32 @@ components:
               status:
                 type: string
                 description: >-
-                  `done`. `failed`: the member has not done it, and `reason` says why. `silent`: it
-                  did not answer in time, and may have done it. `unable`: its keys cannot be changed
-                  from here. Later versions may add more.
+                  `done`: the member made the change. `failed`: it did not, and `reason` explains
+                  why. `silent`: it did not respond in time, and may have made the change. `unable`:
+                  its keys cannot be changed from here. Later versions may add more.
               keys: { $ref: '#/components/schemas/Keyring' }
               saved:
                 type: boolean
-                description: Whether the member keeps its keys after a restart. Serf agents do not say.
+                description: >-
+                  Whether the member keeps its keys after a restart. Serf agents do not report this.
               reason:
                 type: string
                 description: 'The reason for a failure, or a remark, in a sentence.'
         dead:
           type: array
-          description: Dead members. If they come back, they still have their old keys.
+          description: Dead members. If they return, they still have their old keys.
           items: { type: string }
         left:
           type: array
-          description: The same for members that have left, as each does when it is stopped.
+          description: >-
+            Members that have left, which includes stopped ones. They also return with their old
+            keys.
           items: { type: string }
         undone:
           type: array
           description: >-
-            What a change from this node does not change, such as Consul's WAN pool, a sentence
-            each. `GET` has it too, so a client can ask beforehand.
+            What a change from this node does not affect, such as Consul's WAN pool, in one sentence
+            each. `GET` returns it too, so a client can check beforehand.
           items: { type: string }
     Tags:
       type: object
@@ -7615,21 +8408,25 @@ components:
         reserved:
           type: integer
           minimum: 0
-          description: How many of these bytes the tag `pingd` takes.
+          description: How many of these bytes the tag `pingd` uses.
         left:
           type: integer
           minimum: 0
-          description: By how many bytes the tags can grow; the tag of services gives way to them.
+          description: >-
+            How many bytes you can still add. The tag that announces services yields its space to
+            your tags.
         limit: { type: integer, const: 512 }
         told:
           type: boolean
-          description: 'After a change: whether the cluster was told within `timeout`.'
+          description: After a change, whether the cluster was notified within `timeout`.
     Health:
       type: object
       required: [status]
       properties:
         status: { type: string, enum: [ok, unavailable] }
-        reason: { type: string, description: 'Why the node is not healthy, for people.' }
+        reason:
+          type: string
+          description: The human-readable reason why the node is not healthy.
     Problem:
       type: object
       description: RFC 9457.
@@ -7638,10 +8435,12 @@ components:
         type: { type: string, const: about:blank }
         title: { type: string, description: The standard phrase for the status. }
         status: { type: integer, minimum: 400, maximum: 599 }
-        detail: { type: string, description: 'What is wrong with this request, for people.' }
+        detail:
+          type: string
+          description: A human-readable explanation of what is wrong with this request.
         code:
           type: string
-          description: The error for programs. It never changes.
+          description: The machine-readable error code. Codes never change.
           enum:
             - already-answered
             - answer-too-large
@@ -7660,9 +8459,11 @@ components:
             - delivery-failed
             - expectation-failed
             - foreign-origin
+            - has-members
             - head-too-large
             - holder-outdated
             - holder-unavailable
+            - hostname-not-allowed
             - idempotency-key-in-flight
             - idempotency-key-interrupted
             - idempotency-key-reused
@@ -7684,7 +8485,6 @@ components:
             - loop-detected
             - member-alive
             - member-not-alive
-            - member-too-old
             - members-cut-off
             - members-not-known
             - metadata-too-large
@@ -7699,7 +8499,6 @@ components:
             - no-upstream
             - node-stopped
             - node-unresponsive
-            - not-encrypted
             - not-found
             - not-implemented
             - not-ordered
@@ -7734,7 +8533,6 @@ components:
             - unreachable
             - unsupported-content-coding
             - unsupported-media-type
-            - upgrade-not-supported
             - upstream-overloaded
             - upstream-timeout
             - upstream-unreachable
@@ -7743,10 +8541,10 @@ components:
         retryable:
           type: boolean
           description: >-
-            True if you can repeat the same request later and nothing is done twice: nothing was
-            done, or the method is idempotent.
+            True if it is safe to retry the same request later, because nothing was done or the
+            method is idempotent.
         field: { type: string, description: The field or parameter that is invalid. }
-        line: { type: integer, minimum: 1, description: The line of a batch that is refused. }
+        line: { type: integer, minimum: 1, description: The line of a batch that was rejected. }
         limit:
           type: integer
           format: int64
@@ -7760,11 +8558,11 @@ components:
         left:
           type: integer
           minimum: 0
-          description: How many bytes of the limit the present metadata leaves free.
+          description: How many bytes of the limit the current metadata leaves free.
         members:
           type: array
           items: { type: string }
-          description: The names that were refused.
+          description: The names that were rejected.
         id: { $ref: '#/components/schemas/MessageID' }
         results:
           type: array
@@ -7773,8 +8571,8 @@ components:
           type: integer
           minimum: 0
           description: >-
-            How many messages a batch has. With `idempotency-key-reused`, the messages or jobs that
-            were sent with the key.
+            The number of messages in a batch. With `idempotency-key-reused`, the number of messages
+            or jobs that were sent with the key.
         addresses:
           type: array
           items: { $ref: '#/components/schemas/AddressResult' }
