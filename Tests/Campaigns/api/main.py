@@ -63,8 +63,7 @@ def run(options: argparse.Namespace) -> None:
         for node in nodes:
             node.end(signal.SIGTERM)
         nodes = start_nodes(space, options.pingd)
-        # Tests/Released/breaks.txt has the operation that is left out.
-        draw_requests(nodes, RELEASED, RELEASED, "--mode", "positive", "--exclude-path", "/backup",
+        draw_requests(nodes, RELEASED, RELEASED, "--mode", "positive",
                       "--max-examples", str(options.examples // 3 + 1))
         nodes[0].get("/readyz")
         nodes[0].call("POST", "/events/deploy", "now")
