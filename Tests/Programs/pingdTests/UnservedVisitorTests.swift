@@ -66,6 +66,20 @@ import Testing
         #expect(promise?.state != "kept" && promise?.name == "localhost")
     }
 
+    @Test(arguments: [("localhost:80", "http://localhost/"), ("localhost", "HTTP://LocalHost:80/")])
+    func `a loop is one in any spelling of its origin`(host: String, location: String) throws {
+        let node = try gateway()
+        for visitor in 1...6 {
+            let fields = [
+                "X-Reply: 302 X|Location: \(location)", "X-Forwarded-For: 198.51.100.\(visitor)",
+            ]
+            let connection =
+                try TestConnection(listener, request: "GET /", fields: fields, host: host)
+            #expect(try connection.response().status == 302)
+        }
+        try expectFinding("in a loop", at: node)
+    }
+
     @Test(arguments: [
         ("404 X", 30), ("410 X", 30), ("301 X|Location: //a.test/", 30), ("500 X", 1),
     ])

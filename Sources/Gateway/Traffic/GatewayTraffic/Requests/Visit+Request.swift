@@ -54,8 +54,13 @@ extension Request {
         guard RequestEnd(status: status) == .redirected, !method.isChange,
             let location = response["Location"]
         else { return false }
-        let scheme: String = isSecure || fields.has(.forwardedProto, "https") ? "https" : "http"
-        return location == head.target
-            || location == "\(scheme)://\(fields[.host] ?? "")\(head.target)"
+        guard location != head.target else { return true }
+        guard location.hasSuffix(head.target) else { return false }
+        let isHTTPS: Bool = isSecure || fields.has(.forwardedProto, "https")
+        let (scheme, port): (String, String) = isHTTPS ? ("https", ":443") : ("http", ":80")
+        let asked: String = "\(scheme)://\(fields[.host] ?? "")".lowercased()
+        let origin: String = location.dropLast(head.target.count).lowercased()
+        // Either side may spell out the default port (RFC 9110 §4.2.3).
+        return origin == asked || origin + port == asked || origin == asked + port
     }
 }
