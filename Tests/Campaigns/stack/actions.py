@@ -260,7 +260,7 @@ def offer_certificate(trial: Trial, host: Host, seconds: int) -> None:
         openssl ca -batch -notext -config config -selfsign -keyfile privkey.pem -in request \\
             -startdate $(date -ud '-1 day' +%Y%m%d%H%M%SZ) \\
             -enddate $(date -ud '{seconds} seconds' +%Y%m%d%H%M%SZ) -out fullchain.pem
-        chmod 644 *.pem; cat fullchain.pem""")
+        chgrp pingd-secrets *.pem; chmod 640 *.pem; cat fullchain.pem""")
     trial.visitors.trust(certificate)
     with shown_fault(trial, host, Harm.GATEWAY, VISITOR_SECONDS + max(seconds, 0)) as outage:
         host.run(f"echo 'public-cert: /etc/pingd/own' >>{settings}; systemctl reload pingd || true")

@@ -170,7 +170,8 @@ def break_chain(trial: Trial, host: Host) -> Iterator[Outage]:
     def install(name: str, *chain: str) -> None:
         at_both_webs(trial, f"""cd {folder}
             cat {name}.crt {' '.join(chain)} {name}.key >/etc/pingd/site.pem
-            chmod 644 /etc/pingd/site.pem; systemctl reload pingd""")
+            chgrp pingd-secrets /etc/pingd/site.pem; chmod 640 /etc/pingd/site.pem
+            systemctl reload pingd""")
 
     # With public-acme, a gateway would serve the ordered certificate in place of the broken file.
     at_both_webs(trial, f"""install -D -m 644 {folder}/root.crt /etc/ssl/certs/ca-certificates.crt
