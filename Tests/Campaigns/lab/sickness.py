@@ -26,6 +26,7 @@ FIFREEZE, FITHAW = 0xC0045877, 0xC0045878
 GUARD = "SICKNESS_GUARD"
 # The guard thaws a disk after this time, also if the command is stuck.
 FREEZE_SECONDS = 300
+REFILL_SECONDS = 1
 IMAGE_ENDING, DISK_BYTES, BLOCK_BYTES = ".sick-disk", 512 << 20, 4096
 
 
@@ -70,21 +71,35 @@ class Disk:
 
     @contextlib.contextmanager
     def full(self) -> Iterator[None]:
-        """Another program's file has every free block until the block ends."""
+        """Another program's file has every free block until the block ends.
+
+        It also takes those that a node frees by emptying its log, which could go on with them.
+        """
         file = os.open(".", os.O_WRONLY | os.O_TMPFILE, dir_fd=self.directory)
-        try:
-            size, step = 0, DISK_BYTES
+        is_over = threading.Event()
+
+        def fill() -> None:
+            step = DISK_BYTES
             while step >= BLOCK_BYTES:
                 try:
-                    os.posix_fallocate(file, size, step)
-                    size += step
+                    os.posix_fallocate(file, os.fstat(file).st_size, step)
                 except OSError as error:
                     if error.errno != errno.ENOSPC:
                         raise
                     step //= 2
+
+        def refill() -> None:
+            while not is_over.wait(REFILL_SECONDS):
+                fill()
+
+        with contextlib.ExitStack() as stack:
+            stack.callback(os.close, file)
+            fill()
+            filler = threading.Thread(target=refill)
+            filler.start()
+            stack.callback(filler.join)
+            stack.callback(is_over.set)
             yield
-        finally:
-            os.close(file)
 
     def close(self) -> None:
         os.close(self.directory)
