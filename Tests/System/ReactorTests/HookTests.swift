@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
 import Reactor
 import Synchronization
 import TestSupport
@@ -8,14 +9,13 @@ import Testing
 @Suite(.scoped) struct HookTests {
     @Test func `a hook's last call takes no more stack than its first`() {
         let hook = Hook<Set<String>>()
-        let depths = Mutex<Set<UInt>>([])
+        let depths = Mutex<Set<Int>>([])
         hook([])
         hook.set { _ in
-            var local = 0
-            let depth = withUnsafeMutablePointer(to: &local) { UInt(bitPattern: $0) }
+            let depth = Thread.callStackReturnAddresses.count
             depths.withLock { _ = $0.insert(depth) }
         }
         for _ in 0..<100 { hook([]) }
-        #expect(depths.withLock { $0.count } == 1)
+        #expect(depths.withLock { $0.count == 1 && $0 != [0] })
     }
 }
