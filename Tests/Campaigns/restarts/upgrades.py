@@ -111,7 +111,9 @@ def go_back(machine: Machine, settings: Settings, has_own_unit: bool) -> str:
             raise Broken(f"the release serves its API at {exposed}")
     outcome = ("starts" if shown(machine, "SubState") == "running"
                else f"does not start, with {len(open_ports())} ports open")
-    machine.host.run("systemctl stop pingd; systemctl start pingd")
+    # The present unit may pass flags that the release does not understand.
+    if has_own_unit:
+        machine.host.run("systemctl stop pingd; systemctl start pingd")
     return outcome
 
 
