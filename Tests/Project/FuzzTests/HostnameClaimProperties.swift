@@ -2,7 +2,7 @@
 
 import ServiceRouting
 
-/// The claims to hostnames, as another gateway sends them. The input's halves are two tables.
+/// The claims to hostnames, as two gateways send them: one table in each half of the input.
 enum HostnameClaimProperties {
     /// Throws what does not hold for this input.
     static func check(_ input: UnsafeRawBufferPointer) throws(BrokenProperty) {
