@@ -21,6 +21,18 @@ tests:
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS[2h])', eval_time: 2h, exp_samples: [] }
 
+  - name: a trouble that a later scrape lacks is over, also without a stale marker
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pingd",instance="a"}', values: 1x10 }
+      - series: 'pingd_trouble{job="pingd",instance="a",code="unresponsive",severity="error",member="b",state="dead"}'
+        values: 1
+    promql_expr_test:
+      - expr: count(job:pingd_trouble:seen)
+        eval_time: 1m
+        exp_samples: [{ labels: '{}', value: 1 }]
+      - { expr: 'job:pingd_trouble:seen', eval_time: 2m, exp_samples: [] }
+
   - name: what a node cannot say
     interval: 1m
     input_series:

@@ -10,12 +10,22 @@
 groups:
   - name: pingd
     rules:
+      # The troubles that the targets still report. One that has ended while Prometheus was down
+      # gets no stale marker, and would count for five minutes. This rule reads the next one's last
+      # result, so it passes such a trouble on once. Only then can later rules mark theirs as stale.
+      - record: instance:pingd_trouble:current
+        expr: >-
+          pingd_trouble
+          unless (timestamp(pingd_trouble) < on (job, instance) group_left instance:up:timestamp)
+      - record: instance:up:timestamp
+        expr: max by (job, instance) (timestamp(up{job="pingd"}))
+
       # Each trouble once, however many nodes see it. A warning outlasts one scrape that lacks it.
       - record: job:pingd_trouble:seen
         expr: >-
           label_replace(max by (job, code, severity, member, subject, state) (
-            pingd_trouble{severity="error"} or on (job, code, member, subject)
-            (pingd_trouble or last_over_time(pingd_trouble{severity="warning"}[30s]))
+            instance:pingd_trouble:current{severity="error"} or on (job, code, member, subject)
+            (instance:pingd_trouble:current or last_over_time(pingd_trouble{severity="warning"}[30s]))
           ), "severity", "critical", "severity", "error")
 
       # The same without what follows from a member's death, or from a service's outage.
