@@ -63,8 +63,8 @@ final class PageShell {
         }
     }
 
-    /// For one command.
-    private static let limit = Duration.seconds(60)
+    /// The time after which a command counts as hanging; one starts pingd for each row of a table.
+    private static let limit = Duration.seconds(300)
 
     private static let namespaces: [String] =
         ["--net", "--pid", "--fork", "--kill-child", "--mount-proc"]

@@ -11,7 +11,8 @@ printf '#!/bin/sh\ncat new.key\n' > ssh && chmod +x ssh
 PATH=$PWD:$PATH
 for file in release.json list notice.bin photo.jpg notes app.log; do echo '{}' > "$file"; done
 (umask 077 && pingctl keys generate | tee new.key local.keyring > prod.token)
-ln --symbolic tls/ca.pem tls/admin.pem .
+# The example that makes these files may be ended before it has written them.
+mkdir own && (cd own && pingctl tls init web1) && ln --symbolic own/tls/ca.pem own/tls/admin.pem .
 for index in 1 2 3; do
     pingd --name "web$index" --bind "127.0.0.1:$((7945 + index))" --join 127.0.0.1:7946 \
         --http "127.0.0.1:$((8945 + index))" --data-dir "data$index" --meta role=cache \
