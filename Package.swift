@@ -213,7 +213,7 @@ let sourceGroups: KeyValuePairs<String, [Target]> = [
                 "GatewayTraffic", "Counting", "Determinism", "GatewayAPI", "HTTP1", "HTTPServer",
                 "Inspection", "Journal", "LinkDiagnosis", "Memberlist", "PrometheusText", "Reactor",
                 "ServiceRouting", "TLS", "TextForms", "Wire", "WireSecurity", "Findings",
-                "MemberTraits", deque, logging,
+                "MemberTraits", "Messaging", deque, logging,
             ]
         ),
     ],

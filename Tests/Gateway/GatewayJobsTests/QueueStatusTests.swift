@@ -6,6 +6,7 @@ import GatewayCluster
 import GatewayRequests
 import Journal
 import Memberlist
+import Messaging
 import PrometheusText
 import TestNodes
 import TestSupport
@@ -142,6 +143,19 @@ import Testing
         #expect(
             try cluster.front.served.metrics().value("pingd_job_holders", ["state": "stopped"]) == 1
         )
+    }
+
+    @Test func `a holder explains missing copies from the moment it announces its stop`()
+        async throws
+    {
+        let cluster = try await start(holders: 1)
+        func isAway() throws -> Bool? {
+            let member = try #require(cluster.front.node.snapshot.member(named: "back1"))
+            return QueueReport.change(of: member, age: .seconds(3_600))?.isAway
+        }
+        #expect(try isAway() == nil)
+        await cluster.holders[0].gateway.core.node?.metadata.announce(.stop, within: .zero)
+        try eventually { try isAway() == true }
     }
 
     @Test func `a hanging disk leaves the queues out of a scrape, and nothing else`() async throws {

@@ -6,6 +6,7 @@ import GatewayCluster
 import GatewayJobs
 import GatewayMessages
 import Memberlist
+import Messaging
 import Reactor
 
 /// Turns what a node has found out about job queues into facts for the findings.
@@ -32,13 +33,22 @@ extension QueueReport {
         }
         guard queues.contains(where: { $0.onOneDisk > 0 }) else { return facts }
         facts.changes = facts.stopped.map { ($0.member, true, $0.age) }
-        for member in roster.members
-        where age(of: member) < QueueFacts.repairTime
-            && member.parsedTags.jobs?.holderState == .holding
-        {
-            facts.changes.append((member.name, member.state != .alive, age(of: member)))
+        for member in roster.members where !stopped.contains(where: { $0.member == member.name }) {
+            if let change = Self.change(of: member, age: age(of: member)) {
+                facts.changes.append(change)
+            }
         }
         return facts
+    }
+
+    /// What explains missing copies for the moment; `age` is that of the member's state.
+    static func change(of member: Member, age: Duration) -> QueueFacts.Change? {
+        guard let jobs = member.parsedTags.jobs, jobs.holderState != .draining else { return nil }
+        // A holder announces its stop, then refuses calls, and only then says that it keeps jobs.
+        if member.isPresent, MemberEnding(announcedIn: member.metadata) == .stop {
+            return (member.name, true, .zero)
+        }
+        return age < QueueFacts.repairTime ? (member.name, member.state != .alive, age) : nil
     }
 
     /// Whether the members that were asked are known to have no part of a queue.
