@@ -5,6 +5,7 @@ import GatewayAPI
 import GatewayCluster
 import GatewayJobs
 import GatewayMessages
+import MemberTraits
 import Memberlist
 import Messaging
 import Reactor
@@ -43,11 +44,10 @@ extension QueueReport {
 
     /// What explains missing copies for the moment; `age` is that of the member's state.
     static func change(of member: Member, age: Duration) -> QueueFacts.Change? {
-        guard let jobs = member.parsedTags.jobs, jobs.holderState != .draining else { return nil }
+        let tags = member.parsedTags
+        guard let jobs = tags.jobs, jobs.holderState != .draining else { return nil }
         // A holder announces its stop, then refuses calls, and only then says that it keeps jobs.
-        if member.isPresent, MemberEnding(announcedIn: member.metadata) == .stop {
-            return (member.name, true, .zero)
-        }
+        if member.isPresent, tags.duties.ending == .stop { return (member.name, true, .zero) }
         return age < QueueFacts.repairTime ? (member.name, member.state != .alive, age) : nil
     }
 
