@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Dispatch
 import GatewayAPI
 import Journal
 import Serf
@@ -117,7 +118,8 @@ import Wire
     }
 
     private static func send(_ name: String, by station: Station) throws {
-        #expect(try station.served.ask("POST /events/\(name)", body: []).status == 202)
+        let response = try station.served.ask("POST /events/\(name)", body: [])
+        #expect(response.status == 202, "\(response.body)")
     }
 
     private static func pair(serf: Bool = false, _ journals: [JournalStore?]) async throws
@@ -196,6 +198,20 @@ import Wire
         try eventually("one to be ready") { again.gateway.core.roster.isReady }
         try Self.send("b", by: again)
         #expect(try Self.heard(2, by: two) == ["a", "b"])
+    }
+
+    @Test func `the first event blames a hanging disk, not the node`() async throws {
+        let journal = try Self.journal()
+        let (one, _) = try await Self.pair([journal, nil])
+        let (disk, hangs) = (DispatchSemaphore(value: 0), Counted())
+        defer { disk.signal() }
+        journal.after(.zero) {
+            hangs.add()
+            disk.wait()
+        }
+        try eventually("the disk to hang") { hangs.value == 1 }
+        let response = try one.served.ask("POST /events/a", body: [])
+        #expect(try response.decoded(ProblemBody.self).code == "journal-unresponsive")
     }
 
     @Test func `an event that comes at a stop is left to the next process`() async throws {

@@ -46,9 +46,8 @@ struct UserEventRoute: Sendable {
         if !access.node.speaksSerf, event.payload.count > feed.limits.eventPayloadBytes {
             throw .payloadTooLarge(limit: feed.limits.eventPayloadBytes)
         }
-        let deadline = Deadline.node(
-            after: !access.node.speaksSerf ? .zero : SerfEventSender.longestWait
-        )
+        let deadline: Deadline =
+            access.node.speaksSerf ? .node(after: SerfEventSender.longestWait) : .journal()
         return try keys.once(request, within: deadline.time) { () throws(Problem) in
             if !access.node.speaksSerf, outbox.isPrepared { return .now(try sendOverLanes(event)) }
             return .task(deadline) { () async throws(Problem) in try await prepareAndSend(event) }
