@@ -40,8 +40,9 @@ class Cluster:
 
     def start_node(self, name: str, place: int) -> Node:
         join = ["--join", f"127.0.0.1:{self.gossip[0]}"] if place else []
+        # The members in Go have no key.
         node = Node(self.space, self.pingd, name, f"127.0.0.1:{self.gossip[place]}", *join,
-                    port=self.http[place])
+                    "--gossip-insecure", port=self.http[place])
         node.start()
         if not place:
             node.expect_ready()
