@@ -17,6 +17,8 @@ from lab.workspace import Workspace, workspace
 
 FORGETFUL = ["--keep-left", "5s", "--keep-dead", "5s", "--reconnect-timeout", "5s"]
 SERVICE = ["--service", "web=http://127.0.0.1:8946"]
+# The packets of `fill_history` are not encrypted.
+INSECURE = "--gossip-insecure"
 # More than any of the node's logs keeps.
 LOG_ENTRIES = 11_000
 # A node gives memory back after a whole interval of 10 s without a change.
@@ -42,7 +44,7 @@ class Churn:
         self.space, self.pingd = space, pingd
         # The last members of a service would stay in the list, so this node has it too.
         self.keeper = Node(space, pingd, "keeper", "127.0.0.1:7946", *FORGETFUL, *SERVICE,
-                           "--data-dir", space.folder / "keeper", port=8946)
+                           INSECURE, "--data-dir", space.folder / "keeper", port=8946)
         self.keeper.start()
         self.keeper.expect_ready()
 
@@ -50,7 +52,7 @@ class Churn:
         name = f"pod-{number:05}-abcdefgh"
         member = Node(self.space, self.pingd, name, f"127.0.0.1:{FIRST_PORT + number % PORTS}",
                       "--join", self.keeper.bind, "--data-dir", self.space.folder / name,
-                      "--leave-on-stop", *SERVICE, *FORGETFUL)
+                      "--leave-on-stop", *SERVICE, *FORGETFUL, INSECURE)
         member.start()
         member.expect_ready()
         expect(f"{name} to be listed", lambda: name in self.keeper.states())
