@@ -15,6 +15,8 @@ from lab.waiting import NO_ANSWER, Broken, check, expect
 from lab.workspace import Workspace, workspace
 
 CAP_MIB = 256
+# Unlike a cgroup's limit, the cap counts the unused part of each thread's stack, usually 8 MiB.
+STACK_MIB = 2
 DOWNLOAD_KIB = 64
 # A folder and an application at the gateway, and at the other member.
 SERVICES = ["near-files", "near-app", "far-files", "far-app"]
@@ -46,7 +48,7 @@ def start(space: Workspace, program: Path) -> list[Node]:
         return Node(space, program, place, f"127.0.0.1:{port}", *flags,
                     "--service", f"{place}-files=file:{folder}/www",
                     "--service", f"{place}-app=http://127.0.0.1:3000",
-                    before=["prlimit", f"--data={CAP_MIB << 20}"])
+                    before=["prlimit", f"--data={CAP_MIB << 20}", f"--stack={STACK_MIB << 20}"])
 
     nodes = [node("near", 7946, "--public-listen", f"https://127.0.0.1:{clients.PORT}",
                   "--public-cert", folder,
