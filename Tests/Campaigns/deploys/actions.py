@@ -188,7 +188,7 @@ class Service:
     def send_request_that_kills(self, _: Host) -> None:
         result = self.request(self.chance.choice(["GET", "POST"]), "/kill")
         victims = {each.instance: each.at for each in self.arrivals() if each.path == result.path}
-        for host, version in list(self.versions.items()):
+        for host, version in self.versions.copy().items():
             if at := victims.get(version.name):
                 self.episode.crashes.append(Period(version.name, at, at))
                 self.expect_gone(version, KILLED_CODE)

@@ -83,7 +83,7 @@ def wrong_runs(jobs: dict[str, TrackedJob], seen: Observations, now: float) -> I
     double_faults = [(max(one.begin, other.begin), min(one.end, other.end))
                      for one, other in itertools.combinations(seen.outages, 2)
                      if one.host != other.host]
-    for text, job in list(jobs.items()):
+    for text, job in jobs.copy().items():
         name, due, first = text[:40], job.confirmed + job.delay, min(job.runs, default=now)
         if first - due > LATE_SECONDS and LATE_SECONDS < (late := counted(
                 due, first, double_faults + absences(job.flow, seen) + seen.stalls)):

@@ -122,7 +122,7 @@ class Pulses:
         """Returns the violations, once the workers have had time for the last jobs."""
         def waiting() -> list[str]:
             return [f"{text[:40]} was confirmed, and never ran"
-                    for text, job in list(self.jobs.items())
+                    for text, job in self.jobs.copy().items()
                     if job.confirmed < time.monotonic() and not job.runs]
 
         self.production_end.set()
