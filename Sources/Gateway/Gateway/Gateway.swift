@@ -199,8 +199,17 @@ package final class Gateway: Sendable {
         return await editor.betweenChanges(work)
     }
 
-    /// Returns when every HTTP thread has completed a turn since the call, or has ended.
-    package func turned() async { for server in servers { await server.turned() } }
+    /// Returns when every HTTP and traffic thread has made a turn since the call, or has ended.
+    package func turned() async {
+        for server in servers { await server.turned() }
+        // Forwards run on the traffic threads, where there may be no server.
+        await withCheckedContinuation { continuation in
+            let turn = ResumeOnRelease(continuation)
+            for loop in core.node?.access.node.loops ?? [] {
+                loop.post { _ in withExtendedLifetime(turn) {} }
+            }
+        }
+    }
 
     /// The address at which other machines reach all applications without a token, and the HTTP
     /// services known so far; `nil` if there is no such address.

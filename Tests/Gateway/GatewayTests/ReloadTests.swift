@@ -3,6 +3,7 @@
 import GatewayAPI
 import HTTP1
 import HTTPServer
+import Reactor
 import Synchronization
 import TLS
 import TestSupport
@@ -58,6 +59,24 @@ import Testing
             try waitFor(1, "http-streams", at: served)
             withExtendedLifetime((streams, other)) {}
         }
+    }
+
+    @Test func `a reload waits for the traffic threads, though no listener is on them`()
+        async throws
+    {
+        let station = try await Station.start("node1")
+        let (address, finished) = (station.served.address, Watched(0))
+        for thread in station.node.loops {
+            thread.post { _ in
+                // This lasts for many turns of the API's threads.
+                for _ in 0..<50 {
+                    _ = try? TestConnection(address, request: "GET /nothing").lastResponse()
+                }
+                finished.update { $0 += 1 }
+            }
+        }
+        await station.gateway.turned()
+        #expect(finished.value == max(1, station.node.loops.count))
     }
 
     @Test func `a request whose body arrives after the reload is judged by the new tokens`()
