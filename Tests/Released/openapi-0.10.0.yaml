@@ -5851,7 +5851,8 @@ components:
       description: >-
         `node-stopped` or `node-unresponsive`; `server-busy`; `shutting-down`: the node is about to
         stop, and nothing was done. `members-not-known`, if the operation is about other members:
-        the node has not found its cluster yet.
+        the node has not found its cluster yet. `journal-unavailable` or `journal-unresponsive`, if
+        the operation needs the disk.
       headers: { Retry-After: { $ref: '#/components/headers/RetryAfter' } }
       content:
         application/problem+json:
