@@ -29,7 +29,11 @@ package struct ScopedTrait: SuiteTrait, TestTrait, TestScoping {
     }()
 
     /// How long a test may run before it counts as hanging.
-    private static let timeout: Double = TestRun.isLong ? 3_600 : 900
+    private static let timeout: Double = {
+        // scripts/test sets this for either sanitizer, which makes a test many times slower.
+        let isSanitized = ProcessInfo.processInfo.environment["ASAN_OPTIONS"] != nil
+        return TestRun.isLong || isSanitized ? 3_600 : 900
+    }()
 
     package func prepare(for test: Test) async throws { try await TestRun.select(test) }
 
