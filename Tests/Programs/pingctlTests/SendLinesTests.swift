@@ -67,14 +67,16 @@ import Testing
     func `a batch larger than one call arrives at another program in order`(isDurable: Bool) throws
     {
         let released = ProcessInfo.processInfo.environment["PINGD_RELEASED"]
+        // Not every release has a key by default.
+        let key = ["--key", TestKey.text]
         let recipient = try NodeProcess(
             "old",
-            ["--data-dir", Temporary.path()],
+            ["--data-dir", Temporary.path()] + key,
             running: released.map { TestProgram(path: $0) }
         )
         let sender = try NodeProcess(
             "new",
-            ["--data-dir", Temporary.path(), "--join", recipient.address]
+            ["--data-dir", Temporary.path(), "--join", recipient.address] + key
         )
         for node in [sender, recipient] { try node.wait(forMembers: 2) }
         let answer = try sender.ask(
