@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import GatewayMessages
+@testable import GatewayRequests
 @testable import GatewayTestSupport
 @testable import Memberlist
 
@@ -52,7 +53,10 @@ import Testing
     }
 
     @Test func `a subscriber that does not keep up gets a gap`() async throws {
-        try await ServedNode.run { served in
+        try await ServedNode.run { settings in
+            // The subscriber reads nothing until all events are there, however long that takes.
+            settings.limits.writeTimeout = .seconds(3_600)
+        } _: { served in
             let reader = try EventReader(served.address, "/events/a")
             let event = UserEventBody(
                 at: String(repeating: "x", count: 16_000),
