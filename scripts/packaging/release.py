@@ -86,6 +86,8 @@ STEPS = [
     Step("exclusivity", '(export PINGD_SCRATCH="$work/checked" && source scripts/parts/build.bash '
          '&& release_build -Xswiftc -enforce-exclusivity=checked --product pingd) && '
          'scripts/soak --load --minutes 5 --pingd "$work/checked/release/pingd"', CAMPAIGNS),
+    Step("controls", "scripts/simulate controls --seeds 200",
+         (*PROGRAMS, "Tests/Simulations", "scripts/simulate")),
     Step("swift-test", "swift test", TESTS),
     *sanitizer_steps("threads", "thread"),
     *sanitizer_steps("addresses", "address"),

@@ -23,9 +23,10 @@ import Testing
         return views.first?.job
     }
 
+    /// A seed takes seconds unless it is optimised, so a release runs more with `scripts/simulate`.
     @Test(.whenAsked)
     func `after a plain success no ended or paused job starts, and no later job is deleted`() {
-        let seeds = 1...UInt64(TestRun.isLong ? 200 : 24)
+        let seeds = 1...UInt64(TestRun.isLong ? 200 : 6)
         let results = seeds.map(ControlScenario.run)
         for (seed, result) in zip(seeds, results) {
             #expect(result.violations == [] && result.plain > 0, "seed \(seed)")
